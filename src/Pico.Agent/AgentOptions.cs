@@ -66,7 +66,7 @@ internal sealed class AgentOptions
     public TimeSpan ReconnectMaxDelay { get; set; } = DialRule.Default.MaxDelay;
 
     /// <summary>TCP's congestion control for tunnels, where the kernel permits it; <c>system</c> leaves the kernel's default. Default <c>bbr</c>.</summary>
-    public string CongestionControl { get; set; } = Tunnel.Lines.CongestionControl.Default;
+    public string CongestionControl { get; set; } = Tunnel.NetworkPaths.CongestionControl.Default;
 
     /// <summary>The bits per second that all streams together may use, in each direction. Default 0: no limit.</summary>
     public long MaxBandwidth { get; set; }
@@ -131,8 +131,8 @@ internal sealed class AgentOptions
             errors.Add(problem);
         if (!HttpProxySettings.IsValid(HttpProxy.Url))
             errors.Add("The HTTP proxy is not valid; use http://host:port, https://host:port or 'none'.");
-        if (!Tunnel.Lines.CongestionControl.IsValid(CongestionControl))
-            errors.Add($"\"{CongestionControl}\" is not a valid congestion control algorithm; use {Tunnel.Lines.CongestionControl.Allowed}.");
+        if (!Tunnel.NetworkPaths.CongestionControl.IsValid(CongestionControl))
+            errors.Add($"\"{CongestionControl}\" is not a valid congestion control algorithm; use {Tunnel.NetworkPaths.CongestionControl.Allowed}.");
         if (MaxBandwidth is not (0 or (>= Bandwidth.Least and <= Bandwidth.Greatest)))
             errors.Add($"The bandwidth limit is {MaxBandwidth} bits per second; specify {Bandwidth.Least} to {Bandwidth.Greatest}, or 0 for no limit.");
         RequireRange(Connections, 1, 16, "The number of connections", errors);

@@ -119,12 +119,12 @@ internal sealed class AgentSettings
             "Maximum reconnect delay.", effect: OnlyTiming)
         .Rule("reconnect.max-delay", o => o.ReconnectMaxDelay < o.ReconnectMinDelay ? "must not be less than reconnect.min-delay" : null)
         .Add(
-            "congestion-control", OptionTypes.Matching("name", Tunnel.Lines.CongestionControl.Allowed, Tunnel.Lines.CongestionControl.IsValid),
+            "congestion-control", OptionTypes.Matching("name", Tunnel.NetworkPaths.CongestionControl.Allowed, Tunnel.NetworkPaths.CongestionControl.IsValid),
             o => o.CongestionControl, (o, v) => o.CongestionControl = v,
             "TCP congestion control for tunnels, if the kernel permits. 'system' uses the kernel's default.",
             effect: ChangeRule.By<string>(
                 "the system default uses a normal share of the bandwidth",
-                (_, after) => after == Tunnel.Lines.CongestionControl.OfSystem ? Effect.Changes : Effect.Widens))
+                (_, after) => after == Tunnel.NetworkPaths.CongestionControl.OfSystem ? Effect.Changes : Effect.Widens))
         .Add(
             "max-bandwidth", new BandwidthType(), o => o.MaxBandwidth, (o, v) => o.MaxBandwidth = v,
             "Maximum rate in each direction, across all connections, such as 10Mbit/s or 2MB/s. No limit if unset.",

@@ -58,7 +58,7 @@ public sealed class PicoOptions
     public int Connections { get; set; } = 2;
 
     /// <summary>TCP's congestion control for the tunnels, where Linux permits it. <c>system</c> leaves the kernel's choice. Default <c>bbr</c>.</summary>
-    public string CongestionControl { get; set; } = Tunnel.Lines.CongestionControl.Default;
+    public string CongestionControl { get; set; } = Tunnel.NetworkPaths.CongestionControl.Default;
 
     /// <summary>The protocol between the nodes and the application. Default <see cref="PicoProtocol.Http"/>.</summary>
     public PicoProtocol Protocol { get; set; }

@@ -41,9 +41,10 @@ public enum FileUse
 /// </summary>
 public sealed class ChangeRule
 {
-    private readonly Func<object?, object?, Effect> _judge;
+    private readonly Func<object?, object?, Effect> _evaluate;
 
-    private ChangeRule(string reason, Func<object?, object?, Effect> judge, FileUse file = FileUse.None) => (Reason, _judge, File) = (reason, judge, file);
+    private ChangeRule(string reason, Func<object?, object?, Effect> evaluate, FileUse file = FileUse.None) =>
+        (Reason, _evaluate, File) = (reason, evaluate, file);
 
     /// <summary>The rule that every change widens access.</summary>
     public static ChangeRule Widens { get; } = new("", static (_, _) => Effect.Widens);
@@ -58,9 +59,9 @@ public sealed class ChangeRule
     public static ChangeRule Harmless(string reason) => new(reason, static (_, _) => Effect.Changes);
 
     /// <summary>
-    /// Creates a rule in which <paramref name="judge"/> compares the old and new values. <paramref name="reason"/> says which changes do not widen access.
+    /// Creates a rule in which <paramref name="evaluate"/> compares the old and new values. <paramref name="reason"/> says which changes do not widen access.
     /// </summary>
-    public static ChangeRule By<T>(string reason, Func<T, T, Effect> judge) => new(reason, (before, after) => judge((T)before!, (T)after!));
+    public static ChangeRule By<T>(string reason, Func<T, T, Effect> evaluate) => new(reason, (before, after) => evaluate((T)before!, (T)after!));
 
     /// <summary>
     /// Creates a rule for a limit. A change narrows access if <paramref name="isStricter"/> returns true for the old and new values, and otherwise widens it.
@@ -82,8 +83,8 @@ public sealed class ChangeRule
     public static ChangeRule OfFile(FileUse use) => Harmless("the referenced file is evaluated separately").Naming(use);
 
     /// <summary>Returns a copy of this rule that marks the value as a file path.</summary>
-    public ChangeRule Naming(FileUse use) => new(Reason, _judge, use);
+    public ChangeRule Naming(FileUse use) => new(Reason, _evaluate, use);
 
     /// <summary>The effect of the change between two values that differ.</summary>
-    public Effect Judge(object? before, object? after) => _judge(before, after);
+    public Effect Evaluate(object? before, object? after) => _evaluate(before, after);
 }

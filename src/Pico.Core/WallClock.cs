@@ -45,7 +45,7 @@ public static class WallClock
             {
                 var waiter = new Waiter(date, _added++);
                 _byDate.Add(waiter);
-                _timer ??= time.CreateTimer(_ => Look(), null, LookInterval, LookInterval);
+                _timer ??= time.CreateTimer(_ => Poll(), null, LookInterval, LookInterval);
                 return waiter;
             }
         }
@@ -61,7 +61,7 @@ public static class WallClock
             }
         }
 
-        private void Look()
+        private void Poll()
         {
             var now = time.GetUtcNow();
             lock (_lock)

@@ -6,8 +6,8 @@ namespace Pico.Model;
 public static class AgentWarnings
 {
     /// <summary>Returns at most one warning per cause.</summary>
-    public static IReadOnlyList<HealthFinding> Of(CustomerRecord record, CustomerPresence presence, DateTimeOffset now) =>
-        ExpiringCredential.FindWarning(record, presence, now) is { } expiry ? [expiry, .. Of(presence)] : Of(presence);
+    public static IReadOnlyList<HealthFinding> Of(Customer customer, CustomerPresence presence, DateTimeOffset now) =>
+        ExpiringCredential.FindWarning(customer, presence, now) is { } expiry ? [expiry, .. Of(presence)] : Of(presence);
 
     /// <summary>Returns the warnings that follow from the agents alone. They contain no timestamps, so they change only when the agents do.</summary>
     public static IReadOnlyList<HealthFinding> Of(CustomerPresence presence) =>

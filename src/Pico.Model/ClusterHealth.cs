@@ -27,9 +27,9 @@ public static class ClusterHealth
         var seen = fleet.Reports.SelectMany(static report => report.SeenCertificates).ToList();
         HealthFinding?[] findings =
         [
-            .. certificates.Select(port => JudgePort(port, now)),
+            .. certificates.Select(port => EvaluatePort(port, now)),
             .. FindEndingAuthorities(fleet, now),
-            IngressEnd(seen) is { } end ? JudgeIngress(end, CertificateWarning.PeriodOf(seen, end), now) : null,
+            IngressEnd(seen) is { } end ? EvaluateIngress(end, CertificateWarning.PeriodOf(seen, end), now) : null,
             .. FindRefusals(fleet),
             .. lists.Select(FindBroken),
             .. lists.Select(FindDifference),
@@ -100,7 +100,7 @@ public static class ClusterHealth
     }
 
     // Many load balancers renew without closing connections, so no agent sees the new certificate. Therefore only warn, even after the expiry.
-    private static HealthFinding? JudgeIngress(DateTimeOffset end, TimeSpan warningPeriod, DateTimeOffset now)
+    private static HealthFinding? EvaluateIngress(DateTimeOffset end, TimeSpan warningPeriod, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         var reason = $"The ingress certificate that agents last saw is valid until {time}. Agents detect a renewal only when they connect.";
@@ -108,17 +108,17 @@ public static class ClusterHealth
     }
 
     // The first certificate to expire need not be the first to be reported, since the servers' certificates can have different lifetimes.
-    private static HealthFinding? JudgePort(IGrouping<string, (string Node, PortCertificate Own)> port, DateTimeOffset now)
+    private static HealthFinding? EvaluatePort(IGrouping<string, (string Node, PortCertificate Own)> port, DateTimeOffset now)
     {
         var due = port.Where(each => each.Own.EndsAt - now < CertificateWarning.PeriodOf(each.Own)).ToList();
         if (due.Count == 0)
             return null;
         var end = due.Min(static each => each.Own.EndsAt);
         var nodes = Names(due.Where(each => each.Own.EndsAt == end).Select(static each => each.Node));
-        return Judge($"{port.Key}.tls", $"The certificate of the {port.Key} port on {nodes}", end, now);
+        return Evaluate($"{port.Key}.tls", $"The certificate of the {port.Key} port on {nodes}", end, now);
     }
 
-    private static HealthFinding Judge(string name, string what, DateTimeOffset end, DateTimeOffset now)
+    private static HealthFinding Evaluate(string name, string what, DateTimeOffset end, DateTimeOffset now)
     {
         var time = end.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
         if (end <= now)

@@ -6,7 +6,7 @@ namespace Pico.Model;
 /// <param name="Record">Its record.</param>
 /// <param name="Presence">What the nodes know of its agents.</param>
 /// <param name="Endpoints">What is known of each entry of the record, in order.</param>
-public sealed record CustomerFacts(CustomerRecord Record, CustomerPresence Presence, IReadOnlyList<EndpointFacts> Endpoints)
+public sealed record CustomerFacts(Customer Record, CustomerPresence Presence, IReadOnlyList<EndpointFacts> Endpoints)
 {
     private const string NoneRegistered =
         "Its agent is connected, but has registered none of the customer's endpoints. Check its configuration and health checks.";

@@ -21,27 +21,27 @@ public sealed record ExpiringCredential(string Holder, string Agent, string Fing
     public static bool IsLongLived(DateTimeOffset? issuedAt, DateTimeOffset? expiresAt) => expiresAt - issuedAt >= LongLifetime;
 
     /// <summary>The credentials that a customer's agents use and that will expire, however far ahead.</summary>
-    public static IEnumerable<ExpiringCredential> Of(CustomerRecord record, CustomerPresence presence)
+    public static IEnumerable<ExpiringCredential> Of(Customer customer, CustomerPresence presence)
     {
         foreach (var agent in presence.Agents)
         {
-            if (record.Credentials.FirstOrDefault(secret => secret.Fingerprint == agent.Credential)?.Expires is { } expires)
-                yield return new(record.Name, agent.Name, agent.Credential, expires, IsSecret: true);
+            if (customer.Credentials.FirstOrDefault(secret => secret.Fingerprint == agent.Credential)?.Expires is { } expires)
+                yield return new(customer.Name, agent.Name, agent.Credential, expires, IsSecret: true);
         }
 
         foreach (var agent in presence.TokenAgents ?? [])
         {
             if (agent.TokenExpiresAt is { } expires)
-                yield return new(record.Name, agent.Name, agent.Credential, expires, IsSecret: false);
+                yield return new(customer.Name, agent.Name, agent.Credential, expires, IsSecret: false);
         }
     }
 
     /// <summary>Returns the warning about the customer's credential that expires first; null if none is due.</summary>
-    public static HealthFinding? FindWarning(CustomerRecord record, CustomerPresence presence, DateTimeOffset now)
+    public static HealthFinding? FindWarning(Customer customer, CustomerPresence presence, DateTimeOffset now)
     {
-        if (FirstOfEachHolder(Of(record, presence).Where(credential => credential.IsDue(now))).FirstOrDefault() is not { } first)
+        if (FirstOfEachHolder(Of(customer, presence).Where(credential => credential.IsDue(now))).FirstOrDefault() is not { } first)
             return null;
-        var hasSuccessor = record.Credentials.Any(secret => !(secret.Expires <= first.ExpiresAt));
+        var hasSuccessor = customer.Credentials.Any(secret => !(secret.Expires <= first.ExpiresAt));
         return new(HealthCause.CredentialExpiring, first.Explain(hasSuccessor));
     }
 

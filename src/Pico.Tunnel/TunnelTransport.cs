@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Pico.Core.Tasks;
 using Pico.Tunnel.Buffers;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Transports;
 
 namespace Pico.Tunnel;
@@ -25,13 +25,13 @@ public abstract class TunnelTransport : IAsyncDisposable
     public abstract string RemoteAddress { get; }
 
     /// <summary>The socket under it; null if batches need no pacing.</summary>
-    public virtual ILine? Line { get; init; }
+    public virtual INetworkPath? Line { get; init; }
 
     /// <summary>True if the kernel holds bytes of the peer that nobody has read yet. Any thread.</summary>
-    public virtual bool HasUnread => Line is LineStream line && TcpState.HasUnread(line.Socket);
+    public virtual bool HasUnread => Line is NetworkPathStream line && TcpState.HasUnread(line.Socket);
 
     /// <summary>True if the kernel holds bytes that the peer has not acknowledged. Any thread.</summary>
-    public bool HasUndelivered => Line is LineStream line && !TcpState.HasTakenAll(line.Socket);
+    public bool HasUndelivered => Line is NetworkPathStream line && !TcpState.HasTakenAll(line.Socket);
 
     /// <summary>What the far end has said when it closed the connection, in words; null if it has not said why.</summary>
     public virtual string? CloseReason => null;

@@ -24,12 +24,12 @@ public sealed class BackgroundFaultTests
     {
         using var log = new RecordingLogger();
         var customers = new TestCustomers();
-        using var book = new CustomerStore(new TokenAuthOptions { CustomerSource = customers }, PacedClock.Shared, log);
-        book.Start();
+        using var store = new CustomerStore(new TokenAuthOptions { CustomerSource = customers }, PacedClock.Shared, log);
+        store.Start();
         List<string> heard = [];
-        book.Changed += () => throw new InvalidOperationException();
-        book.Changed += () => heard.Add("changed");
-        book.EndpointChanged += heard.Add;
+        store.Changed += () => throw new InvalidOperationException();
+        store.Changed += () => heard.Add("changed");
+        store.EndpointChanged += heard.Add;
 
         customers.Add("acme", "{name: db}");
 

@@ -287,7 +287,7 @@ internal sealed partial class PortForwarder : IAsyncDisposable
     {
         if (end.Failure is { } broken && Cause.Of(broken) is var cause)
             LogBroken(cause);
-        var verdict = EndTable.Judge(end.Facts);
+        var verdict = EndTable.Evaluate(end.Facts);
         if (_sessions.Over.IsCancellationRequested || EndWords.ForForwarder(verdict, end) is not { } reason)
             return;
         _cuts.Record(port.Target, stream.Tunnel.Remote.Id, reason);
@@ -300,7 +300,7 @@ internal sealed partial class PortForwarder : IAsyncDisposable
     private static string RepeatKeyOf(Exception failure) => failure switch
     {
         // A node explains this verdict in several ways, and the user needs each of them once.
-        StreamException stream => EndTable.JudgeRefusal(stream.Error).Reason is not EndReason.NotServed and var reason ? reason.ToString() : stream.Message,
+        StreamException stream => EndTable.EvaluateRefusal(stream.Error).Reason is not EndReason.NotServed and var reason ? reason.ToString() : stream.Message,
         TunnelException tunnel => tunnel.Error.ToString(),
         _ => failure.GetType().Name,
     };

@@ -24,7 +24,7 @@ internal sealed partial class SilentClients(string target, TimeProvider time, IL
     /// </summary>
     public IDisposable? Watch(IByteStream stream) => stream is TunnelStream plain && !Volatile.Read(ref _isDecided) ? new Connection(this, plain, time) : null;
 
-    private void Judge(TunnelStream stream, bool hasWaited)
+    private void Evaluate(TunnelStream stream, bool hasWaited)
     {
         if (stream.Written > 0 || stream.HasReceived)
             Volatile.Write(ref _isDecided, true);
@@ -39,12 +39,12 @@ internal sealed partial class SilentClients(string target, TimeProvider time, IL
 
     private sealed class Connection(SilentClients clients, TunnelStream stream, TimeProvider time) : IDisposable
     {
-        private readonly ITimer _timer = time.CreateTimer(_ => clients.Judge(stream, hasWaited: true), null, Patience, Timeout.InfiniteTimeSpan);
+        private readonly ITimer _timer = time.CreateTimer(_ => clients.Evaluate(stream, hasWaited: true), null, Patience, Timeout.InfiniteTimeSpan);
 
         public void Dispose()
         {
             _timer.Dispose();
-            clients.Judge(stream, hasWaited: false);
+            clients.Evaluate(stream, hasWaited: false);
         }
     }
 }

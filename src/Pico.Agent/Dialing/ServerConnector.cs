@@ -4,7 +4,7 @@ using Pico.Agent.Endpoints;
 using Pico.Agent.Net;
 using Pico.Core.Net;
 using Pico.Tunnel;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Tls;
 
@@ -58,7 +58,7 @@ internal sealed class ServerConnector(TlsSettings tls, HttpProxySettings proxies
         Socket socket, Uri server, HttpProxy? proxy, Action? onAnswer, HandshakeTrace trace, CancellationToken cancellationToken)
     {
         var remote = proxy is null ? socket.RemoteEndPoint!.ToString()! : $"{server.Authority} through the proxy {proxy}";
-        var line = new LineStream(socket, ownsSocket: true);
+        var line = new NetworkPathStream(socket, ownsSocket: true);
         line.Tune(Congestion, time);
         Stream stream = line;
         try

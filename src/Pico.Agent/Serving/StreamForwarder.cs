@@ -142,7 +142,7 @@ internal sealed partial class StreamForwarder(
                 LogBroken(endpoint.Spec, cause);
             // That is how a node lets go of a stream that its clients have shared, or of an upgraded connection that the service has ended.
             var endsByCancel = kind is { IsLong: false } || (kind is { IsTcp: false } && end.HasServiceEnded);
-            return EndWords.ForAgent(EndTable.Judge(end.Facts with { EndsByCancel = endsByCancel }), end);
+            return EndWords.ForAgent(EndTable.Evaluate(end.Facts with { EndsByCancel = endsByCancel }), end);
         }
         catch (Exception e)
         {

@@ -82,7 +82,7 @@ internal sealed class ResumeTries(Func<double> random)
     /// <param name="isWorthSaving">True if the tunnel has streams or undelivered data.</param>
     /// <param name="hearsNode">True if the tunnel's node still answers another tunnel of this agent.</param>
     /// <param name="wasMember">True if the node that reports the tunnel's node as missing has known it.</param>
-    public ResumeVerdict Judge(
+    public ResumeVerdict Evaluate(
         TunnelError error, bool? isAtOwnServer, TimeSpan elapsed, bool isWorthSaving = true, bool hearsNode = false, bool wasMember = false)
     {
         _failures++;

@@ -53,7 +53,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
             {
                 var next = await dialer.ReadCredentialAsync(CancellationToken.None);
                 due = next.Replaced;
-                await LookAtCertificateAsync(dialer, next);
+                await CheckCertificateAsync(dialer, next);
                 await RenewAsync(next);
             }
             catch (TunnelException)
@@ -115,7 +115,7 @@ internal sealed partial class TunnelCredential(TunnelConnection tunnel, Credenti
     }
 
     // Nodes learn only from agents that an ingress has a new certificate. A token's trial has usually seen it, but a provider's token has no trial.
-    private async Task LookAtCertificateAsync(ITunnelDialer dialer, Credential next)
+    private async Task CheckCertificateAsync(ITunnelDialer dialer, Credential next)
     {
         if (!_hasTls || next.FindCertificate(server) is not null)
             return;

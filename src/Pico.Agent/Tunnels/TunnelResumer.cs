@@ -133,7 +133,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
 
             var error = (failure as TunnelException)?.Error ?? TunnelError.Internal;
             var (hearsNode, wasMember) = (succession.Hears(tunnel.Remote.Id), failure is TunnelException { WasMember: true });
-            var verdict = tries.Judge(error, isAtOwnServer, time.GetElapsedTime(began), tunnel.HasSomethingToSave, hearsNode, wasMember);
+            var verdict = tries.Evaluate(error, isAtOwnServer, time.GetElapsedTime(began), tunnel.HasSomethingToSave, hearsNode, wasMember);
             var isGone = verdict == ResumeVerdict.GiveUp && tunnel.IsResuming; // 3
             if (isGone || (_stopping.Task.IsCompleted && tunnel.IsSilent))
             {
@@ -178,7 +178,7 @@ internal sealed partial class TunnelResumer(TunnelConnection tunnel, SharedDiale
             LogFailed(tunnel.Remote.Id, reason, pause.TotalSeconds);
     }
 
-    /// <summary>Makes one resume attempt. Returns null if the tunnel works again, or else the failure details for <see cref="ResumeTries.Judge"/>.</summary>
+    /// <summary>Makes one resume attempt. Returns null if the tunnel works again, or else the failure details for <see cref="ResumeTries.Evaluate"/>.</summary>
     private async Task<(Exception Failure, bool? IsAtOwnServer)?> TryAsync(ResumeTries tries, long brokeAt, CancellationToken over)
     {
         bool? isAtOwnServer = null;

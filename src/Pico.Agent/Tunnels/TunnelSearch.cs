@@ -29,7 +29,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
     public async Task<TunnelSession?> FindAsync(TunnelSession session, CancellationToken stop)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var looking = LookWhileMisplacedAsync(session, over.Token);
+        var looking = SearchWhileMisplacedAsync(session, over.Token);
         await Task.WhenAny(looking, session.NeedsReplacement);
         await over.CancelAsync();
         try
@@ -42,7 +42,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
         }
     }
 
-    private async Task<TunnelSession?> LookWhileMisplacedAsync(TunnelSession session, CancellationToken over)
+    private async Task<TunnelSession?> SearchWhileMisplacedAsync(TunnelSession session, CancellationToken over)
     {
         var (server, home) = (session.Way.Server, placement.Home);
         var isAway = placement.IsAway(server);
@@ -56,10 +56,10 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
 
             // This tunnel need not return to its home (preferred server) if that server already has its share of the agent's tunnels.
             var isMissed = isAway && set.CountAt(home) < set.Homes.ShareOf(home);
-            if (isMissed && failures == set.Homes.FailuresAt(home) && await LookAsync([home], isForHome: true, over) is { } atHome) // 1
+            if (isMissed && failures == set.Homes.FailuresAt(home) && await SearchAsync([home], isForHome: true, over) is { } atHome) // 1
                 return atHome;
             var mayFindAnother = set.IsDuplicate(session) && session.WhenNodeHasPeers.IsCompleted;
-            if (mayFindAnother && await LookAsync(placement.ChooseServersForDuplicate(server), isForHome: false, over) is { } distinct) // 2
+            if (mayFindAnother && await SearchAsync(placement.ChooseServersForDuplicate(server), isForHome: false, over) is { } distinct) // 2
                 return distinct;
         }
 
@@ -68,7 +68,7 @@ internal sealed partial class TunnelSearch(TunnelSet set, TunnelPlacement placem
         return null;
     }
 
-    private async Task<TunnelSession?> LookAsync(int[] servers, bool isForHome, CancellationToken over)
+    private async Task<TunnelSession?> SearchAsync(int[] servers, bool isForHome, CancellationToken over)
     {
         for (var dial = 0; dial < (_looks <= EagerLooks ? DialsOfAnEagerLook : 1); dial++)
         {

@@ -6,7 +6,7 @@ using Pico.Agent.Health;
 using Pico.Agent.Net;
 using Pico.AgentCommands.Endpoints;
 using Pico.Core.Net;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 
 namespace Pico.AgentCommands.Checking;
 

@@ -22,7 +22,7 @@ internal static class AllEndpoints
     {
         try
         {
-            return NetworkPath.Is(settings.EndpointsFile) || NetworkPath.Is(settings.PodLabelsFile) ? settings.Agent.Endpoints : Read(settings);
+            return UncPath.Is(settings.EndpointsFile) || UncPath.Is(settings.PodLabelsFile) ? settings.Agent.Endpoints : Read(settings);
         }
         catch (AgentConfigurationException)
         {

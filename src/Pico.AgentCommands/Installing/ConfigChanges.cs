@@ -100,7 +100,7 @@ internal static class ConfigChanges
         {
             if (name != SettingDefinition.Allow || before.Allow is not { } was || after.Allow is not { } list)
             {
-                yield return new(rule.Judge(value(before), value(after)), FromTo(name, old.GetValueOrDefault(name), next.GetValueOrDefault(name)));
+                yield return new(rule.Evaluate(value(before), value(after)), FromTo(name, old.GetValueOrDefault(name), next.GetValueOrDefault(name)));
                 continue;
             }
 

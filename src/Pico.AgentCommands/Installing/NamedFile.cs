@@ -21,7 +21,7 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
 
     /// <summary>The files to which <paramref name="settings"/> give access, by the declarations of its options and endpoint settings.</summary>
     public static IEnumerable<NamedFile> ListIn(AgentSettings settings) =>
-        ListAll(settings).Where(file => file.Use != FileUse.Read || NetworkPath.Is(file.Path));
+        ListAll(settings).Where(file => file.Use != FileUse.Read || UncPath.Is(file.Path));
 
     /// <summary>All files that <paramref name="settings"/> name, including those that give no access, such as CA files.</summary>
     public static IEnumerable<NamedFile> ListAll(AgentSettings settings)
@@ -64,7 +64,7 @@ internal sealed record NamedFile(string Option, string Path, FileUse Use, Endpoi
 
     // The kernel and .NET resolve ".." differently after a symbolic link, so such paths are compared literally.
     private static string Resolve(string path) =>
-        path.Length == 0 || path.Contains("..", StringComparison.Ordinal) || path.Contains('\0', StringComparison.Ordinal) || NetworkPath.Is(path)
+        path.Length == 0 || path.Contains("..", StringComparison.Ordinal) || path.Contains('\0', StringComparison.Ordinal) || UncPath.Is(path)
             ? path
             : System.IO.Path.GetFullPath(path);
 }

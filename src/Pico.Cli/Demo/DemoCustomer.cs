@@ -39,7 +39,7 @@ internal sealed class DemoCustomer : ICustomerSource, IDisposable
     public string? InvitationFile { get; private set; }
 
     /// <inheritdoc/>
-    public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
+    public Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop)
     {
         // The endpoint is public because the demo's forward has no ServiceAccount token.
         // Issuing a token would need keys on the server, and the proxy port would then reject the user's own requests.

@@ -69,7 +69,7 @@ internal static partial class KubernetesJoint
         }
 
         if (hasServices && server.Upstream.Auth.CustomersFile.Length == 0)
-            server.Upstream.Auth.CustomerSource = new CustomerRecords(access, home, loggers, time) { Claims = claims };
+            server.Upstream.Auth.CustomerSource = new CustomerResources(access, home, loggers, time) { Claims = claims };
         else if (hasServices)
             LogCustomersFile(loggers.CreateLogger("Pico.Kubernetes"));
         if (followsRevoked)

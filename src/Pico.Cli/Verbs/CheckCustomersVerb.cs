@@ -41,7 +41,7 @@ internal static class CheckCustomersVerb
             return context.Fail(e.Message, ExitCode.Usage);
         }
 
-        foreach (var line in file.Mistakes.Concat(file.List.All.OrderBy(record => record.Name, StringComparer.Ordinal).SelectMany(Consequences)))
+        foreach (var line in file.Mistakes.Concat(file.List.All.OrderBy(customer => customer.Name, StringComparer.Ordinal).SelectMany(Consequences)))
             context.Out.WriteLine(ConsoleText.Printable(line));
         var name = path == "-" ? "the input" : path;
         if (!file.NamesAll)
@@ -54,7 +54,7 @@ internal static class CheckCustomersVerb
             return context.Fail($"{name} has errors; a server would apply the rest of the file");
 
         var customers = file.List.All;
-        var (suspended, endpoints) = (customers.Count(record => record.IsSuspended), customers.Sum(record => record.Endpoints.Count));
+        var (suspended, endpoints) = (customers.Count(customer => customer.IsSuspended), customers.Sum(customer => customer.Endpoints.Count));
         var verdict = warnings.Length == 0 ? "is valid" : "has no errors, but see the warnings";
         context.Out.WriteLine($"{name} {verdict}. Customers: {customers.Count}, suspended: {suspended}, endpoints: {endpoints}.");
         return ExitCode.Clean;
@@ -62,15 +62,15 @@ internal static class CheckCustomersVerb
 
     private static string[] Warnings(CustomerList list, DateTimeOffset now) => list.All.Count == 0
         ? [CustomerWarnings.NoRecord]
-        : [.. list.All.Select(record => CustomerWarnings.OfExpiry(record, now)).OfType<string>().Order(StringComparer.Ordinal)];
+        : [.. list.All.Select(customer => CustomerWarnings.OfExpiry(customer, now)).OfType<string>().Order(StringComparer.Ordinal)];
 
-    private static IEnumerable<string> Consequences(CustomerRecord record)
+    private static IEnumerable<string> Consequences(Customer customer)
     {
-        if (record is { Problems.Count: > 0, IsSuspended: true })
-            return [$"{record.Name} would be suspended."];
-        if (record is { Problems.Count: > 0, Credentials: [] })
-            return [$"{record.Name} would reject all agents."];
-        return record.WrongIds.Select(id => $"{id} would reject all clients.");
+        if (customer is { Problems.Count: > 0, IsSuspended: true })
+            return [$"{customer.Name} would be suspended."];
+        if (customer is { Problems.Count: > 0, Credentials: [] })
+            return [$"{customer.Name} would reject all agents."];
+        return customer.WrongIds.Select(id => $"{id} would reject all clients.");
     }
 
     private sealed class Settings

@@ -56,20 +56,20 @@ internal static class InviteVerb
             var secret = settings.MakesFile && !settings.HasOwnSecret ? CustomerSecret.Create() : null;
             var hash = secret is null ? settings.Hash : CustomerSecret.Hash(secret);
             var draft = settings.Record.Length == 0
-                ? RecordDraft.Create(settings.Customer, settings.Namespace)
-                : RecordDraft.Find(settings.Customer, InputText.Read(settings.Record));
+                ? CustomerDraft.Create(settings.Customer, settings.Namespace)
+                : CustomerDraft.Find(settings.Customer, InputText.Read(settings.Record));
             var known = settings.KeepsSecret ? draft.Read().Endpoints : [];
             Change(draft, settings, hash, context);
-            var record = draft.Read();
+            var customer = draft.Read();
             var file = settings.MakesFile ? ComposeFile(settings, secret, context) : null;
             var addition = settings.KeepsSecret && settings.Endpoints.Count > 0 ? FileAddition.Of(settings.AgentEndpoints, settings.Form) : null;
             if (file is not null && (!isJson || settings.Out.Length > 0))
                 await WriteFileAsync(file, settings, secret, context);
-            context.Out.Write(isJson ? Json(draft, record, secret, file, addition) : draft.ToYaml());
-            TellWhatOpens(draft, record, hash, settings, context);
-            WarnOfEntries(record, settings, context);
+            context.Out.Write(isJson ? Json(draft, customer, secret, file, addition) : draft.ToYaml());
+            ReportWhatOpens(draft, customer, hash, settings, context);
+            WarnOfEntries(customer, settings, context);
             if (addition is not null && !isJson)
-                TellWhatToAdd(addition, known, settings, context);
+                ReportWhatToAdd(addition, known, settings, context);
             return ExitCode.Clean;
         }
         catch (FormatException e)
@@ -82,7 +82,7 @@ internal static class InviteVerb
         }
     }
 
-    private static void Change(RecordDraft draft, InviteSettings settings, string hash, VerbContext context)
+    private static void Change(CustomerDraft draft, InviteSettings settings, string hash, VerbContext context)
     {
         if (settings.ReplacesSecret)
             draft.RetireCredentials(TimeProvider.System.GetUtcNow(), settings.Overlap);
@@ -109,31 +109,31 @@ internal static class InviteVerb
         context.Warn(problem);
     }
 
-    private static void TellWhatOpens(RecordDraft draft, CustomerRecord record, string newHash, InviteSettings settings, VerbContext context)
+    private static void ReportWhatOpens(CustomerDraft draft, Customer customer, string newHash, InviteSettings settings, VerbContext context)
     {
-        var secrets = RecordSummary.OfEarlierSecrets(record, newHash, TimeProvider.System.GetUtcNow()).ToList();
+        var secrets = CustomerSummary.OfEarlierSecrets(customer, newHash, TimeProvider.System.GetUtcNow()).ToList();
         if (secrets.Count == 0 && settings.ReplacesSecret)
             secrets.Add("Only the new secret works.");
         context.Error.WriteLine("Once the PicoCustomer is applied:");
-        foreach (var line in RecordSummary.OfEntries(draft, record).Concat(RecordSummary.OfClients(record, settings.AgentEndpoints)).Concat(secrets))
+        foreach (var line in CustomerSummary.OfEntries(draft, customer).Concat(CustomerSummary.OfClients(customer, settings.AgentEndpoints)).Concat(secrets))
             context.Error.WriteLine($"  {ConsoleText.Printable(line)}");
-        if (settings is { HasNoServices: false, From: [], Endpoints: not [] } && RecordSummary.HasEntryOnlyForTokens(record))
+        if (settings is { HasNoServices: false, From: [], Endpoints: not [] } && CustomerSummary.HasEntryOnlyForTokens(customer))
             context.Error.WriteLine("To let pods connect without a token, use --client NAMESPACE/SERVICEACCOUNT, or --from NAMESPACE for a Service.");
         if (secrets.Count > 0 && settings.MakesFile && !settings.ReplacesSecret)
             context.Warn("to expire the earlier secrets, use --new-secret; to change only the endpoints or clients, use --keep-secret");
         if (secrets.Count == 0 && settings.KeepsSecret)
-            context.Warn($"{record.Name} has no valid secret, so no agent can connect; create one with --new-secret");
-        if (record.IsSuspended)
-            context.Warn($"{record.Name} is suspended, so its secrets are currently rejected");
+            context.Warn($"{customer.Name} has no valid secret, so no agent can connect; create one with --new-secret");
+        if (customer.IsSuspended)
+            context.Warn($"{customer.Name} is suspended, so its secrets are currently rejected");
     }
 
-    private static void WarnOfEntries(CustomerRecord record, InviteSettings settings, VerbContext context)
+    private static void WarnOfEntries(Customer customer, InviteSettings settings, VerbContext context)
     {
-        foreach (var entry in record.Endpoints.Where(entry => settings.Clients.Count > 0 && entry.Port is not null))
+        foreach (var entry in customer.Endpoints.Where(entry => settings.Clients.Count > 0 && entry.Port is not null))
             context.Warn($"the clients list does not protect the Service of {entry.Id}; to remove that Service, delete its port from the PicoCustomer");
 
         var named = settings.Clients.Count > 0 ? [] : settings.AgentEndpoints;
-        var withService = named.Where(endpoint => record.Endpoints.Any(entry => entry.Id == endpoint.Id && entry.Port is not null));
+        var withService = named.Where(endpoint => customer.Endpoints.Any(entry => entry.Id == endpoint.Id && entry.Port is not null));
         foreach (var endpoint in withService)
         {
             if (settings.HasNoServices)
@@ -149,14 +149,14 @@ internal static class InviteVerb
         foreach (var doubt in settings.AgentEndpoints.Select(AddressNotice.For).OfType<string>())
             context.Warn(doubt);
 
-        var lacking = record.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
+        var lacking = customer.Endpoints.Select(entry => entry.Name).Except(settings.Endpoints.Select(endpoint => endpoint.Id)).ToArray();
         if (settings.WritesInvitation && lacking.Length > 0)
             context.Warn($"the new file omits {string.Join(", ", lacking)}, which the PicoCustomer defines; "
                 + "if the new file will replace the customer's current file, specify all endpoints");
     }
 
     // The text to add is printed last, so that it is easy to copy.
-    private static void TellWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
+    private static void ReportWhatToAdd(FileAddition addition, IReadOnlyList<CustomerEndpoint> known, InviteSettings settings, VerbContext context)
     {
         foreach (var entry in known.Where(entry => settings.Endpoints.Any(endpoint => endpoint.Id == entry.Name)))
             context.Error.WriteLine($"If {settings.Customer}'s file already has {entry.Id}, they should change only what differs and keep their own limits.");
@@ -203,10 +203,10 @@ internal static class InviteVerb
 
     private static string FingerprintOf(string secret) => CustomerSecret.Fingerprint(CustomerSecret.Hash(secret));
 
-    private static string Json(RecordDraft draft, CustomerRecord record, string? secret, CustomerFile? file, FileAddition? addition) => new JsonObject
+    private static string Json(CustomerDraft draft, Customer customer, string? secret, CustomerFile? file, FileAddition? addition) => new JsonObject
     {
-        ["customer"] = record.Name,
-        ["endpoints"] = new JsonArray([.. record.Endpoints.Select(entry => (JsonNode)entry.Id)]),
+        ["customer"] = customer.Name,
+        ["endpoints"] = new JsonArray([.. customer.Endpoints.Select(entry => (JsonNode)entry.Id)]),
         ["secret"] = secret,
         ["fingerprint"] = secret is null ? null : FingerprintOf(secret),
         ["file"] = file is null ? null : new JsonObject { ["name"] = Path.GetFileName(file.Path), ["content"] = file.Content },

@@ -69,12 +69,12 @@ internal static class TokenMintVerb
         else
             context.Out.WriteLine(settings.Out.Length > 0 ? settings.Out : minted.Token);
         context.Error.WriteLine($"{minted.Algorithm}, {(expires is null ? "never expires" : $"valid until {expires}")}, permits {minted.Permits}");
-        if (settings.IsShort && FindRefusalAtDoor(settings.Endpoints) is { } refusal)
+        if (settings.IsShort && FindRefusalAtClientProxy(settings.Endpoints) is { } refusal)
             context.Warn(refusal);
         return ExitCode.Clean;
     }
 
-    private static string? FindRefusalAtDoor(IReadOnlyList<string> endpoints)
+    private static string? FindRefusalAtClientProxy(IReadOnlyList<string> endpoints)
     {
         const string Rule = "the proxy only allows endpoints whose full ID is listed in --endpoints, such as acme-net";
         var prefixes = endpoints.Where(pattern => pattern.EndsWith('*')).ToArray();

@@ -12,7 +12,7 @@ internal static class MistakenValues
     {
         if (Secrets.IsHidden(text))
             return "--print-config redacted this secret; set the real value here or in " + option.Variable;
-        return FindFileOption(option, all) is { } twin && !NetworkPath.Is(text) && File.Exists(text)
+        return FindFileOption(option, all) is { } twin && !UncPath.Is(text) && File.Exists(text)
             ? $"this is a file path, but this option expects the content itself; pass the path to {twin}"
             : null;
     }

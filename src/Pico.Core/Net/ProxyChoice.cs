@@ -6,7 +6,7 @@ namespace Pico.Core.Net;
 /// Chooses the outbound proxy from the configured URL, then the environment, then the Windows setting.
 /// <c>HTTPS_PROXY</c> wins over <c>https_proxy</c>, but <c>no_proxy</c> over <c>NO_PROXY</c>, as for curl.
 /// The environment's proxy is skipped for loopback targets.
-/// It is also skipped if it is a Pico door, which would hand Pico's requests and their tokens to a customer's service.
+/// It is also skipped if it is a Pico client proxy, which would hand Pico's requests and their tokens to a customer's service.
 /// </summary>
 /// <param name="url">A proxy for every target, or <see cref="None"/>. Empty: the environment decides.</param>
 /// <param name="environment">Reads a variable.</param>
@@ -50,19 +50,19 @@ public sealed class ProxyChoice(string url, Func<string, string?> environment)
             return null;
         foreach (var variable in target.Scheme is "wss" or "https" ? ForTls : ForClear)
         {
-            if (environment(variable) is { Length: > 0 } value && Parse(variable, value) is var proxy && !IsDoor(proxy, target))
+            if (environment(variable) is { Length: > 0 } value && Parse(variable, value) is var proxy && !IsClientProxy(proxy, target))
                 return proxy;
         }
 
         return OperatingSystem.IsWindows() && _readSystem?.Invoke()?.For(target) is { } system ? Parse("the proxy from netsh winhttp", system) : null;
     }
 
-    // A door can have many host names and another port than the target, so also recognize it by its password.
-    private static bool IsDoor(HttpProxy proxy, Uri target) =>
-        (proxy.Address.IdnHost == target.IdnHost && proxy.Address.Port == target.Port) || (proxy.Login is var (_, password) && OpensADoor(password));
+    // A client proxy can have many host names and another port than the target, so also recognize it by its password.
+    private static bool IsClientProxy(HttpProxy proxy, Uri target) =>
+        (proxy.Address.IdnHost == target.IdnHost && proxy.Address.Port == target.Port) || (proxy.Login is var (_, password) && OpensAClientProxy(password));
 
-    // True if the password looks like a token for a door: a JWT with the claim "pico", or a ServiceAccount's token.
-    private static bool OpensADoor(string password) =>
+    // True if the password looks like a token for a client proxy: a JWT with the claim "pico", or a ServiceAccount's token.
+    private static bool OpensAClientProxy(string password) =>
         UnverifiedJwt.ReadPayload(password.Trim()) is { } payload && JsonMarshal.GetRawUtf8Value(payload) is var claims
         && (claims.IndexOf("\"pico\""u8) >= 0 || claims.IndexOf("\"kubernetes.io\""u8) >= 0);
 

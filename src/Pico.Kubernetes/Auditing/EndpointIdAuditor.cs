@@ -107,13 +107,13 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{prefix}{id}/PORT\"" : $" in {PicoNames.Endpoints}";
         if (!IsShutOut(pod, id))
             return $"Use an ID that the servers permit{where}.";
-        if (!IsExcluded(pod, id) || view.Claims.Record is not { } record)
+        if (!IsExcluded(pod, id) || view.Claims.Record is not { } registry)
             return $"Use a different ID{where}. If the ID is yours, ask your cluster administrator to delete the conflicting PicoEndpoint.";
 
         // A PicoEndpoint keeps its ID for its own namespace, also from others that the record lists.
         var isShareable = !IsClaimedElsewhere(pod, id);
-        var staying = isShareable ? record.Find(id)?.Namespaces ?? [] : [];
-        var command = IdRecord.CommandFor(record.Key, id, [.. staying, pod.Key.Namespace]);
+        var staying = isShareable ? registry.Find(id)?.Namespaces ?? [] : [];
+        var command = IdRegistry.CommandFor(registry.Key, id, [.. staying, pod.Key.Namespace]);
         return $"Use a different ID{where}. To {(isShareable ? "share the ID" : "move the ID here")}, an administrator runs: {command}";
     }
 

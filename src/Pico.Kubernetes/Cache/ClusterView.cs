@@ -50,16 +50,16 @@ internal sealed class ClusterView
             Customers.NoteEndpoint(key, before, after);
             LocalEndpoints.Set(key, after is { IsRemote: false } ? after : null);
         };
-        if (options.HasLocalServers && IdRecord.NameBeside(options.Deployment, "-controller") is { } recordName)
+        if (options.HasLocalServers && IdRegistry.NameBeside(options.Deployment, "-controller") is { } recordName)
         {
-            var records = new ObjectStore<IdRecord>();
+            var records = new ObjectStore<IdRegistry>();
             records.Changed += (_, _, record) =>
             {
                 foreach (var endpointId in record is null ? [] : Claims.NoteRecord(record))
                     HoldChanged?.Invoke(endpointId);
             };
             var query = ListQuery.ForName(options.Namespace, recordName);
-            _recordTried = TryWatch(ResourceTypes.ConfigMaps, query, map => new IdRecord(map, obeysUnused: true), records);
+            _recordTried = TryWatch(ResourceTypes.ConfigMaps, query, map => new IdRegistry(map, obeysUnused: true), records);
         }
 
         foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])

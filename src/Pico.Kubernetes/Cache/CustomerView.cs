@@ -36,8 +36,8 @@ internal sealed class CustomerView
     public string[] ProblemsOf(PicoCustomer customer)
     {
         var others = HashesOf(customer).SelectMany(_byHash.Find).Distinct().Where(key => key != customer.Key).OrderBy(key => key.Name, StringComparer.Ordinal);
-        var records = others.Select(key => Resources.Get(key)?.Record).OfType<CustomerRecord>();
-        return [.. new CustomerList([customer.Record, .. records]).ProblemsOf(customer.Record)];
+        var customers = others.Select(key => Resources.Get(key)?.Record).OfType<Customer>();
+        return [.. new CustomerList([customer.Record, .. customers]).ProblemsOf(customer.Record)];
     }
 
     /// <summary>Updates the index of each customer's PicoEndpoints after a PicoEndpoint has changed.</summary>

@@ -91,7 +91,7 @@ internal sealed partial class LeaderTerm(
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
             var draining = options.CheckAgents ? deletedPods.RunAsync(stop) : Task.CompletedTask;
             var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;
-            var pruning = new IdRecordPruner(client, view, time, logger).RunAsync(stop);
+            var pruning = new IdRegistryPruner(client, view, time, logger).RunAsync(stop);
             var working = workers.RunAsync(options.Workers, stop);
             await Loops.WhenAllAsync(over, working, LookAgainAsync(planner, stop), checking, draining, retrying, pruning); // 2.
         }

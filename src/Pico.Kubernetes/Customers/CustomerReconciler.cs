@@ -36,7 +36,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
                 return UntilCached;
             status.Release = key.Namespace == view.Claims.Home ? view.Releases.Own : null;
             if (await WriteAsync(client, customer, status, stop)) // 3.
-                Tell(customer, status); // 4.
+                RecordEvents(customer, status); // 4.
             var states = (status.Endpoints ?? []).Select(entry => entry.State).ToList();
             var isPending = states.Contains(CustomerFindings.Pending) || Find(status, RemoteStatus.Connected)?.Reason == CustomerFindings.Pending;
             return isPending ? CustomerFacts.TimeToRegister
@@ -103,7 +103,7 @@ internal sealed class CustomerReconciler(KubeClient client, ClusterView view, Cu
     }
 
     // Customers come by the thousand, so a new one gets no Event until an agent connects or something is wrong.
-    private void Tell(PicoCustomer customer, PicoCustomerStatus status)
+    private void RecordEvents(PicoCustomer customer, PicoCustomerStatus status)
     {
         var (target, before) = (EventTarget.Of(customer), customer.Status);
         if (Find(status, StatusWriter.Accepted) is { Status: "False" } refusal && refusal.Message != Find(before, StatusWriter.Accepted)?.Message)

@@ -10,7 +10,7 @@ using Pico.Model.Catalog;
 namespace Pico.Kubernetes.Discovery;
 
 /// <summary>
-/// Follows and writes the <see cref="IdRecord"/> for one server. (1) All waiting IDs go into one patch, which carries the resource version, so that one
+/// Follows and writes the <see cref="IdRegistry"/> for one server. (1) All waiting IDs go into one patch, which carries the resource version, so that one
 /// server wins. (2) Only the watch brings a result, also that of the server's own write, so versions never arrive out of order.
 /// The last version stays in effect while the API server is away, and if the ConfigMap is deleted. Thread-safe.
 /// </summary>
@@ -22,7 +22,7 @@ public sealed partial class IdRecorder : IIdRegistry
     private static readonly TimeSpan AfterWrite = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan AfterConflict = TimeSpan.FromMilliseconds(50);
 
-    // A reservation can become due without any change of the record. Looking for one costs no request.
+    // A reservation can become due without any change of the registry. Looking for one costs no request.
     private static readonly TimeSpan ResyncPeriod = TimeSpan.FromSeconds(10);
 
     private readonly KubeClient _client;
@@ -30,8 +30,8 @@ public sealed partial class IdRecorder : IIdRegistry
     private readonly EndpointIndex _index;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly ObjectStore<IdRecord> _store = new();
-    private readonly Informer<V1ConfigMap, IdRecord> _informer;
+    private readonly ObjectStore<IdRegistry> _store = new();
+    private readonly Informer<V1ConfigMap, IdRegistry> _informer;
     private readonly IdRequests _requests = new();
     private readonly Channel<bool> _work = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private volatile string _readFailure = NoAnswer;
@@ -41,7 +41,7 @@ public sealed partial class IdRecorder : IIdRegistry
     internal IdRecorder(KubeClient client, ObjectKey key, EndpointIndex index, TimeProvider time, ILogger logger)
     {
         (_client, _key, _index, _time, _logger) = (client, key, index, time, logger);
-        _store.Changed += (_, _, record) => Note(record);
+        _store.Changed += (_, _, registry) => Note(registry);
         var query = ListQuery.ForName(key.Namespace, key.Name);
         _informer = new(client, ResourceTypes.ConfigMaps, query, static map => new(map), _store, time, logger, e => _readFailure = Explain(e));
     }
@@ -66,8 +66,8 @@ public sealed partial class IdRecorder : IIdRegistry
         }
     }
 
-    /// <summary>The record's name, from that of the release's ConfigMap of revoked tokens; null if that is not named as in the chart.</summary>
-    public static string? NameBeside(string revokedConfigMap) => IdRecord.NameBeside(revokedConfigMap, "-revoked");
+    /// <summary>The registry's name, from that of the release's ConfigMap of revoked tokens; null if that is not named as in the chart.</summary>
+    public static string? NameBeside(string revokedConfigMap) => IdRegistry.NameBeside(revokedConfigMap, "-revoked");
 
     /// <inheritdoc/>
     public string? FindRolloutObstacle()
@@ -82,7 +82,7 @@ public sealed partial class IdRecorder : IIdRegistry
     public IReadOnlyList<string>? NamespacesOf(ReadOnlySpan<char> endpointId) => _index.NamespacesOf(endpointId);
 
     /// <inheritdoc/>
-    public string CommandFor(string endpointId, string namespaceName) => IdRecord.CommandFor(_key, endpointId, namespaceName);
+    public string CommandFor(string endpointId, string namespaceName) => IdRegistry.CommandFor(_key, endpointId, namespaceName);
 
     /// <inheritdoc/>
     public Task<string?> RecordAsync(string endpointId, string namespaceName)
@@ -99,7 +99,7 @@ public sealed partial class IdRecorder : IIdRegistry
     /// <inheritdoc/>
     public Task RunAsync(Func<string, bool> isServed, Func<string, string, bool> mayReserve, CancellationToken stop) => Task.WhenAll(
         _informer.RunAsync(stop),
-        ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(record => Plan(record, isServed, mayReserve), stop), _time, stop));
+        ProcessLoop.RunAsync("recording endpoint IDs", () => KeepWritingAsync(registry => Plan(registry, isServed, mayReserve), stop), _time, stop));
 
     /// <summary>Has it look for something to write.</summary>
     internal void Wake() => _work.Writer.TryWrite(true);
@@ -112,21 +112,21 @@ public sealed partial class IdRecorder : IIdRegistry
     }
 
     // 2.
-    private void Note(IdRecord? record)
+    private void Note(IdRegistry? registry)
     {
-        if (record is null)
+        if (registry is null)
         {
             LogDeleted($"{_key}");
             return;
         }
 
-        foreach (var endpointId in _index.NoteRecord(record))
+        foreach (var endpointId in _index.NoteRecord(registry))
             Changed?.Invoke(endpointId);
-        _requests.Settle(record);
+        _requests.Settle(registry);
         Wake();
     }
 
-    private async Task KeepWritingAsync(Func<IdRecord, IdRecordEdit> plan, CancellationToken stop)
+    private async Task KeepWritingAsync(Func<IdRegistry, IdRegistryEdit> plan, CancellationToken stop)
     {
         await using var timer = _time.CreateTimer(_ => Wake(), null, ResyncPeriod, ResyncPeriod);
         var writing = KubeRetries.Confirming.Pipeline(_time, NoteFailure);
@@ -142,11 +142,11 @@ public sealed partial class IdRecorder : IIdRegistry
     }
 
     // 1. Returns the pause before the next write. An empty patch tests the permission at the start, and the API server after a failure.
-    private async ValueTask<TimeSpan> WriteAsync(Func<IdRecord, IdRecordEdit> plan, CancellationToken stop)
+    private async ValueTask<TimeSpan> WriteAsync(Func<IdRegistry, IdRegistryEdit> plan, CancellationToken stop)
     {
-        if (_store.Get(_key) is null || _index.Record is not { } record)
+        if (_store.Get(_key) is null || _index.Record is not { } registry)
             return TimeSpan.Zero;
-        var edit = plan(record);
+        var edit = plan(registry);
         var needsTest = !_hasWritten || _writeFailure is not null;
         if (edit.IsEmpty && !needsTest)
             return TimeSpan.Zero;
@@ -156,7 +156,7 @@ public sealed partial class IdRecorder : IIdRegistry
         {
             await _client.MergeAsync(ResourceTypes.ConfigMaps, _key, subresource: null, edit.ToPatch(), stop);
             if (edit.Removed is [var first, ..] removed)
-                LogGaveWay($"{_key}", removed.Count, record.Find(first)!.Value);
+                LogGaveWay($"{_key}", removed.Count, registry.Find(first)!.Value);
         }
         catch (KubeApiException e) when (e.IsConflict)
         {
@@ -168,10 +168,10 @@ public sealed partial class IdRecorder : IIdRegistry
         return pause;
     }
 
-    private IdRecordEdit Plan(IdRecord record, Func<string, bool> isServed, Func<string, string, bool> mayReserve)
+    private IdRegistryEdit Plan(IdRegistry registry, Func<string, bool> isServed, Func<string, string, bool> mayReserve)
     {
-        _requests.Settle(record);
-        var edit = new IdRecordEdit(record);
+        _requests.Settle(registry);
+        var edit = new IdRegistryEdit(registry);
         edit.RemoveExpiredMigration(_client.ServerTime);
         foreach (var request in _requests.All)
         {
@@ -184,7 +184,7 @@ public sealed partial class IdRecorder : IIdRegistry
     }
 
     // The owner's agents may never register. After a typo in its resource, the waiting one would get the ID for good. No entry gives way for this.
-    private void Reserve(IdRecordEdit edit, Func<string, string, bool> mayReserve)
+    private void Reserve(IdRegistryEdit edit, Func<string, string, bool> mayReserve)
     {
         foreach (var endpointId in _index.FindContested())
         {

@@ -41,10 +41,10 @@ internal sealed class IdRequests
         }
     }
 
-    /// <summary>Ends the requests that <paramref name="record"/> has decided, for or against their namespace.</summary>
-    public void Settle(IdRecord record)
+    /// <summary>Ends the requests that <paramref name="registry"/> has decided, for or against their namespace.</summary>
+    public void Settle(IdRegistry registry)
     {
-        foreach (var request in All.Where(request => record.Find(request.Id) is not null))
+        foreach (var request in All.Where(request => registry.Find(request.Id) is not null))
             End(request, obstacle: null);
     }
 
@@ -79,6 +79,6 @@ internal sealed record IdRequest(string Id, string Namespace, long Number)
     /// <summary>True if an agent already serves the ID.</summary>
     public bool IsAdmitted { get; set; }
 
-    /// <summary>Null once the record has decided, or else why it could not.</summary>
+    /// <summary>Null once the registry has decided, or else why it could not.</summary>
     public TaskCompletionSource<string?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -5,7 +5,7 @@ namespace Pico.Kubernetes.Resources;
 /// <summary>
 /// Who claims which endpoint ID. The resource that has named the ID for longest wins (<see cref="PicoEndpoint.ClaimedSince"/>). Ties go by creation,
 /// namespace and name, so that every observer names the same one. A remote endpoint comes before all others, and
-/// only remote endpoints claim an ID that a customer's record or a workload cluster's item holds. Below these, the <see cref="IdRecord"/> keeps
+/// only remote endpoints claim an ID that a customer's record or a workload cluster's item holds. Below these, the <see cref="IdRegistry"/> keeps
 /// an ID for the namespaces that have registered it: other namespaces' resources claim nothing. From any thread.
 /// </summary>
 /// <param name="home">The release's own namespace. A remote endpoint elsewhere claims nothing.</param>
@@ -15,10 +15,10 @@ internal sealed class EndpointIndex(string home = "")
     private readonly Dictionary<string, List<PicoEndpoint>> _claims = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _held = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _ofClusters = new(StringComparer.OrdinalIgnoreCase);
-    private volatile IdRecord? _record;
+    private volatile IdRegistry? _record;
 
     /// <summary>The last version of the record; null if none has been seen.</summary>
-    public IdRecord? Record => _record;
+    public IdRegistry? Record => _record;
 
     /// <summary>The only namespace in which remote endpoints count.</summary>
     public string Home => home;
@@ -52,7 +52,7 @@ internal sealed class EndpointIndex(string home = "")
         Replace(_ofClusters, before?.EndpointIds ?? [], after?.EndpointIds ?? []);
 
     /// <summary>Notes a new version of the record. Gives the IDs that it may have given to others. One call at a time.</summary>
-    public IReadOnlyList<string> NoteRecord(IdRecord record)
+    public IReadOnlyList<string> NoteRecord(IdRegistry record)
     {
         var former = _record;
         _record = record = record.After(former);

@@ -9,13 +9,13 @@ namespace Pico.Kubernetes.Resources;
 /// <summary>A customer's record in the release's namespace. The schema is charts/pico/files/picocustomers.yaml.</summary>
 internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
 {
-    private CustomerRecord? _record;
+    private Customer? _customer;
 
     [JsonPropertyName("apiVersion")]
-    public string ApiVersion { get; set; } = CustomerRecord.ApiVersion;
+    public string ApiVersion { get; set; } = Customer.ApiVersion;
 
     [JsonPropertyName("kind")]
-    public string Kind { get; set; } = CustomerRecord.Kind;
+    public string Kind { get; set; } = Customer.Kind;
 
     [JsonPropertyName("metadata")]
     public V1ObjectMeta Metadata { get; set; } = new();
@@ -33,7 +33,7 @@ internal sealed class PicoCustomer : IKubernetesObject<V1ObjectMeta>
 
     /// <summary>The record parsed from the spec and labels.</summary>
     [JsonIgnore]
-    public CustomerRecord Record => _record ??= CustomerRules.Read(Metadata.Name, Spec ?? default) with { Labels = Metadata.Labels?.ToDictionary() ?? [] };
+    public Customer Record => _customer ??= CustomerRules.Read(Metadata.Name, Spec ?? default) with { Labels = Metadata.Labels?.ToDictionary() ?? [] };
 
     /// <summary>The raw entries of <c>spec.endpoints</c>, including invalid ones.</summary>
     [JsonIgnore]

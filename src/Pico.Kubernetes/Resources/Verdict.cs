@@ -41,10 +41,10 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
     /// <summary>The verdict on a spec with <see cref="PicoEndpointSpec.IdKeptBecause"/>, if its agents cannot stay.</summary>
     public static Verdict OfLostName(PicoEndpointSpec spec) => new(false, "Invalid", $"spec.endpointId is \"{spec.IdTemplate}\": {spec.IdKeptBecause}.");
 
-    private static Verdict OfRecordedId(PicoEndpoint endpoint, IdRecord record) => new(
+    private static Verdict OfRecordedId(PicoEndpoint endpoint, IdRegistry record) => new(
         false, "Conflict",
         $"The endpoint ID \"{endpoint.Spec.EndpointId}\" belongs to another namespace: use a different spec.endpointId. "
-        + $"To move the ID here, an administrator runs: {IdRecord.CommandFor(record.Key, endpoint.Spec.EndpointId!, endpoint.Key.Namespace)}");
+        + $"To move the ID here, an administrator runs: {IdRegistry.CommandFor(record.Key, endpoint.Spec.EndpointId!, endpoint.Key.Namespace)}");
 
     private static Verdict OfOwner(PicoEndpointSpec spec)
     {

@@ -16,7 +16,7 @@ internal sealed class WorkloadClusterConditions(PicoWorkloadCluster cluster, Dat
     private const string SuspendedMessage = "The servers reject this cluster's agents while spec.suspended is true.";
 
     /// <summary>Returns the status of a resource whose current spec the servers have judged.</summary>
-    public PicoWorkloadClusterStatus Judged(WorkloadClusterReport report, WorkloadClusterHealth health)
+    public PicoWorkloadClusterStatus Evaluated(WorkloadClusterReport report, WorkloadClusterHealth health)
     {
         var setup = report.Setup;
         var obstacle = setup.Waiting ?? setup.Fault;

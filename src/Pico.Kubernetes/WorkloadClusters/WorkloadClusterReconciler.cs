@@ -39,7 +39,7 @@ internal sealed class WorkloadClusterReconciler(KubeClient client, ClusterView v
             return null;
         }
 
-        var (status, requeueAfter) = FindObstacle(cluster) is { } unserved ? new(unserved) : Judge(cluster);
+        var (status, requeueAfter) = FindObstacle(cluster) is { } unserved ? new(unserved) : Evaluate(cluster);
         if (status is null)
             return requeueAfter;
         status.Release = key.Namespace == view.Claims.Home ? view.Releases.Own : null;
@@ -93,7 +93,7 @@ internal sealed class WorkloadClusterReconciler(KubeClient client, ClusterView v
     }
 
     // 2.
-    private Outcome Judge(PicoWorkloadCluster cluster)
+    private Outcome Evaluate(PicoWorkloadCluster cluster)
     {
         var survey = view.Remote.Survey;
         if (survey.State is not { } servers)
@@ -116,7 +116,7 @@ internal sealed class WorkloadClusterReconciler(KubeClient client, ClusterView v
         var untilSettled = observation.ObservedSince + Patience - now;
         return goesOffline && untilSettled > TimeSpan.Zero
             ? new(Status: null, untilSettled)
-            : new(new WorkloadClusterConditions(cluster, now).Judged(observation.Report, health), health.ChangesAt - now);
+            : new(new WorkloadClusterConditions(cluster, now).Evaluated(observation.Report, health), health.ChangesAt - now);
     }
 
     private Outcome AwaitReport(PicoWorkloadCluster cluster, string reason, string message)

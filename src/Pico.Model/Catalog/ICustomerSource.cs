@@ -12,5 +12,5 @@ public interface ICustomerSource
     /// Until the first call the server admits no customer.
     /// </param>
     /// <param name="stop">Cancelled when the server stops.</param>
-    Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop);
+    Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop);
 }

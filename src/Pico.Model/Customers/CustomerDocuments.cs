@@ -10,10 +10,10 @@ namespace Pico.Model.Customers;
 /// </summary>
 public static class CustomerDocuments
 {
-    private const string Head = $"apiVersion: {CustomerRecord.ApiVersion}, kind: {CustomerRecord.Kind} and metadata.name";
+    private const string Head = $"apiVersion: {Customer.ApiVersion}, kind: {Customer.Kind} and metadata.name";
 
     /// <summary>The records of all documents. Throws <see cref="FormatException"/>, with lines and fields, if anything is wrong.</summary>
-    public static IReadOnlyCollection<CustomerRecord> Read(IEnumerable<YamlDocument> documents) =>
+    public static IReadOnlyCollection<Customer> Read(IEnumerable<YamlDocument> documents) =>
         Read(documents, CustomerList.Empty) is var file && file.Error is null ? file.List.All : throw new FormatException(file.Error);
 
     /// <summary>Reads all documents. Invalid content is reported in the result, never thrown.</summary>
@@ -22,7 +22,7 @@ public static class CustomerDocuments
     public static CustomersFile Read(IEnumerable<YamlDocument> documents, CustomerList known)
     {
         ArgumentNullException.ThrowIfNull(known);
-        var records = new Dictionary<string, (long Line, CustomerRecord Record)>(StringComparer.Ordinal);
+        var customers = new Dictionary<string, (long Line, Customer Record)>(StringComparer.Ordinal);
         var nameless = new List<YamlDocument>();
         var ofForm = new List<string>();
         string? last = null;
@@ -32,9 +32,9 @@ public static class CustomerDocuments
             if (document is { Mistake: { } mistake, Value.ValueKind: JsonValueKind.Null })
                 ofForm.Add(mistake);
             else if (name is not null)
-                records[name] = (document.Line, Join(records.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
+                customers[name] = (document.Line, Join(customers.GetValueOrDefault(name).Record, ReadRecord(name, document.Value)));
             else if (document.IsFragment && last is not null)
-                records[last] = (document.Line, InDoubt(records[last].Record, "a --- line splits the customer's document in two: remove that line"));
+                customers[last] = (document.Line, InDoubt(customers[last].Record, "a --- line splits the customer's document in two: remove that line"));
             else
                 nameless.Add(document);
             last = name;
@@ -42,14 +42,14 @@ public static class CustomerDocuments
 
         foreach (var document in nameless)
         {
-            if (FindHolder(document.Value, known) is { } name && !records.ContainsKey(name))
-                records[name] = (document.Line, ReadRecord(name, document.Value));
+            if (FindHolder(document.Value, known) is { } name && !customers.ContainsKey(name))
+                customers[name] = (document.Line, ReadRecord(name, document.Value));
         }
 
-        var kept = nameless.Count == 0 ? [] : known.All.Where(record => !records.ContainsKey(record.Name));
-        var list = new CustomerList([.. records.Values.Select(read => read.Record), .. kept]);
+        var kept = nameless.Count == 0 ? [] : known.All.Where(customer => !customers.ContainsKey(customer.Name));
+        var list = new CustomerList([.. customers.Values.Select(read => read.Record), .. kept]);
         var ofRecords =
-            from read in records.Values
+            from read in customers.Values
             from problem in list.ProblemsOf(read.Record)
             orderby read.Line
             select $"line {read.Line}, customer {read.Record.Name}: {problem}";
@@ -75,9 +75,9 @@ public static class CustomerDocuments
 
     private static bool IsRecord(JsonElement document) => $"{document.Member("kind")}" switch
     {
-        CustomerRecord.Kind => true,
+        Customer.Kind => true,
         "PicoEndpoint" => false,
-        _ => $"{document.Member("apiVersion")}" == CustomerRecord.ApiVersion,
+        _ => $"{document.Member("apiVersion")}" == Customer.ApiVersion,
     };
 
     private static string ExplainNameless(YamlDocument document) => document.Mistake ?? (NameOf(document.Value) is { } name
@@ -92,18 +92,18 @@ public static class CustomerDocuments
         return holders.Select(holder => holder.Name).Distinct().ToArray() is [var name] ? name : null;
     }
 
-    private static CustomerRecord ReadRecord(string name, JsonElement document)
+    private static Customer ReadRecord(string name, JsonElement document)
     {
-        var record = CustomerRules.Read(name, document.Member("spec")) with { Labels = LabelsOf(document) };
-        if ($"{document.Member("apiVersion")}" != CustomerRecord.ApiVersion || $"{document.Member("kind")}" != CustomerRecord.Kind)
-            record = record with { Problems = [.. record.Problems, $"expected a document with {Head}"] };
+        var customer = CustomerRules.Read(name, document.Member("spec")) with { Labels = LabelsOf(document) };
+        if ($"{document.Member("apiVersion")}" != Customer.ApiVersion || $"{document.Member("kind")}" != Customer.Kind)
+            customer = customer with { Problems = [.. customer.Problems, $"expected a document with {Head}"] };
 
-        return FindDoubts(document).Aggregate(record, InDoubt);
+        return FindDoubts(document).Aggregate(customer, InDoubt);
     }
 
     // Returns the record suspended and with the problem added, because the mistake may hide an access restriction.
-    private static CustomerRecord InDoubt(CustomerRecord record, string problem) =>
-        record with { IsSuspended = true, HasUnknownIds = true, Problems = [.. record.Problems, problem] };
+    private static Customer InDoubt(Customer customer, string problem) =>
+        customer with { IsSuspended = true, HasUnknownIds = true, Problems = [.. customer.Problems, problem] };
 
     private static IEnumerable<string> FindDoubts(JsonElement document)
     {
@@ -130,7 +130,7 @@ public static class CustomerDocuments
     }
 
     // If a customer's two documents differ, the intent is unclear, so suspend the customer.
-    private static CustomerRecord Join(CustomerRecord? first, CustomerRecord second)
+    private static Customer Join(Customer? first, Customer second)
     {
         const string Twice = "the customer is defined twice: use one document per customer";
         if (first is null)

@@ -42,7 +42,7 @@ public static class CustomerRules
         name is [not '-', ..] and [.., not '-'] && name.Length <= MaxIdLength - 2 && !name.ContainsAnyExcept(LabelChars);
 
     /// <summary>Reads the record of the customer <paramref name="name"/> from its <paramref name="spec"/>. Invalid content never throws.</summary>
-    public static CustomerRecord Read(string name, JsonElement spec)
+    public static Customer Read(string name, JsonElement spec)
     {
         ArgumentNullException.ThrowIfNull(name);
         var problems = new List<string>();
@@ -54,10 +54,10 @@ public static class CustomerRules
 
         var hasUnknownKey = problems.Count > 0; // perhaps a typo such as "suspend" or "endpoint"
         var isSuspended = (fields.Switch("suspended") ?? true) || hasUnknownKey;
-        var record = new CustomerRecord(name, [], [], isSuspended) { Problems = problems, HasUnknownIds = hasUnknownKey };
-        record = ReadEndpoints(ReadCredentials(record, fields, problems), fields, problems);
-        record = record with { Clients = fields.Texts("clients", CustomerClients.MaxItems, CustomerClients.IsItem, CustomerClients.Rule) };
-        return problems.Count > 0 && spec.EnumerateObject().Any(field => HasSuspension(field.Value)) ? record with { IsSuspended = true } : record;
+        var customer = new Customer(name, [], [], isSuspended) { Problems = problems, HasUnknownIds = hasUnknownKey };
+        customer = ReadEndpoints(ReadCredentials(customer, fields, problems), fields, problems);
+        customer = customer with { Clients = fields.Texts("clients", CustomerClients.MaxItems, CustomerClients.IsItem, CustomerClients.Rule) };
+        return problems.Count > 0 && spec.EnumerateObject().Any(field => HasSuspension(field.Value)) ? customer with { IsSuspended = true } : customer;
     }
 
     /// <summary>True if <paramref name="name"/> follows <see cref="EntryNameRule"/>.</summary>
@@ -80,7 +80,7 @@ public static class CustomerRules
         _ => false,
     };
 
-    private static CustomerRecord ReadCredentials(CustomerRecord record, FieldReader spec, List<string> problems)
+    private static Customer ReadCredentials(Customer customer, FieldReader spec, List<string> problems)
     {
         var credentials = new List<CustomerCredential>();
         var wrong = new HashSet<string>(StringComparer.Ordinal);
@@ -89,7 +89,7 @@ public static class CustomerRules
             var before = problems.Count;
             // A stray YAML hyphen makes "expires" a separate item, so the secret would never expire. Suspend the customer instead.
             if (fields.HasWithout("expires", key: "sha256"))
-                record = record with { IsSuspended = true };
+                customer = customer with { IsSuspended = true };
             if (!fields.Expect(CredentialKeys))
                 continue;
             var hash = fields.Find("sha256")?.ToString().ToLowerInvariant() ?? "";
@@ -105,7 +105,7 @@ public static class CustomerRules
                 credentials.Add(credential);
         }
 
-        return record with { Credentials = credentials.FindAll(credential => !wrong.Contains(credential.Sha256)) };
+        return customer with { Credentials = credentials.FindAll(credential => !wrong.Contains(credential.Sha256)) };
     }
 
     private static DateTimeOffset? ReadTime(FieldReader fields, string name) =>
@@ -113,20 +113,20 @@ public static class CustomerRules
         : Timestamp.TryParse(text, out var time) ? time
         : fields.Refuse<DateTimeOffset?>(name, Timestamp.Rule);
 
-    private static CustomerRecord ReadEndpoints(CustomerRecord record, FieldReader spec, List<string> problems)
+    private static Customer ReadEndpoints(Customer customer, FieldReader spec, List<string> problems)
     {
         var endpoints = new List<CustomerEndpoint>();
         var wrongIds = new List<string>();
         var ofList = problems.Count;
         var items = spec.Items("endpoints", MaxEndpoints);
-        var hasUnknownIds = record.HasUnknownIds || problems.Count > ofList;
+        var hasUnknownIds = customer.HasUnknownIds || problems.Count > ofList;
         foreach (var (index, fields) in items.Index())
         {
             var before = problems.Count;
             // A stray YAML hyphen makes "access" a separate item, so the endpoint would lose its restriction. Suspend the customer instead.
             if (fields.HasWithout("access", key: "name"))
-                record = record with { IsSuspended = true };
-            var endpoint = fields.Expect(EntryKeys) ? ReadEndpoint(record.Name, fields, problems) with { Index = index } : null;
+                customer = customer with { IsSuspended = true };
+            var endpoint = fields.Expect(EntryKeys) ? ReadEndpoint(customer.Name, fields, problems) with { Index = index } : null;
             if (endpoint is null || !IsEntryName(endpoint.Name))
             {
                 hasUnknownIds = true;
@@ -142,7 +142,7 @@ public static class CustomerRules
                 endpoints.Add(endpoint);
         }
 
-        return record with { Endpoints = endpoints.FindAll(endpoint => !wrongIds.Contains(endpoint.Id)), WrongIds = wrongIds, HasUnknownIds = hasUnknownIds };
+        return customer with { Endpoints = endpoints.FindAll(endpoint => !wrongIds.Contains(endpoint.Id)), WrongIds = wrongIds, HasUnknownIds = hasUnknownIds };
     }
 
     private static CustomerEndpoint ReadEndpoint(string customer, FieldReader fields, List<string> problems)

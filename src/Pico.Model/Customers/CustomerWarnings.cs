@@ -9,19 +9,19 @@ public static class CustomerWarnings
     public const string NoRecord = "The customers file has no PicoCustomer, so all customers are rejected. Add one with 'pico invite'.";
 
     /// <summary>The warning for a record whose secrets have all expired at <paramref name="now"/>; null for any other, and for a suspended one.</summary>
-    public static string? OfExpiry(CustomerRecord record, DateTimeOffset now)
+    public static string? OfExpiry(Customer customer, DateTimeOffset now)
     {
-        ArgumentNullException.ThrowIfNull(record);
-        if (record.IsSuspended || EndOf(record) is not { } end || end > now)
+        ArgumentNullException.ThrowIfNull(customer);
+        if (customer.IsSuspended || EndOf(customer) is not { } end || end > now)
             return null;
-        return $"The last secret of {record.Name} expired at {Timestamp.Format(end)}, so its agents are rejected. "
+        return $"The last secret of {customer.Name} expired at {Timestamp.Format(end)}, so its agents are rejected. "
             + "Create a new one with 'pico invite --new-secret'.";
     }
 
-    /// <summary>When the last secret of <paramref name="record"/> expires; null if one never does, or if it has none.</summary>
-    public static DateTimeOffset? EndOf(CustomerRecord record)
+    /// <summary>When the last secret of <paramref name="customer"/> expires; null if one never does, or if it has none.</summary>
+    public static DateTimeOffset? EndOf(Customer customer)
     {
-        ArgumentNullException.ThrowIfNull(record);
-        return record.Credentials.Any(credential => credential.Expires is null) ? null : record.Credentials.Max(credential => credential.Expires);
+        ArgumentNullException.ThrowIfNull(customer);
+        return customer.Credentials.Any(credential => credential.Expires is null) ? null : customer.Credentials.Max(credential => credential.Expires);
     }
 }

@@ -57,7 +57,7 @@ internal sealed class BoundOption<T, TValue>(OptionDefinition definition, Option
 
     public override IReadOnlyList<string> ReadItems(T target) => type.FormatItems(get(target));
 
-    public override Effect Judge(T before, T after) => Definition.Effect?.Judge(get(before), get(after)) ?? Effect.Widens;
+    public override Effect Judge(T before, T after) => Definition.Effect?.Evaluate(get(before), get(after)) ?? Effect.Widens;
 }
 
 /// <summary>An option of a part of <typeparamref name="T"/>.</summary>

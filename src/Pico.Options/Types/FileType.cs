@@ -14,7 +14,7 @@ internal sealed class FileType : OptionType<string>
     {
         value = text;
         // Whoever has written the configuration must not choose where Windows logs in, before anybody was asked.
-        return NetworkPath.Is(text) || File.Exists(text);
+        return UncPath.Is(text) || File.Exists(text);
     }
 
     public override bool IsAllowed(string value) => true;

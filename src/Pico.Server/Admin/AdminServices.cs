@@ -61,7 +61,7 @@ internal static class AdminServices
             .AddSingleton<PeerSurvey>()
             .AddSingleton<PeerReports>()
             .AddSingleton<Inheritance>()
-            .AddSingleton<DeletedClusters>()
+            .AddSingleton<DeletedWorkloadClusters>()
             .AddSingleton<ClusterViews>()
             .AddSingleton<CustomerReporter>()
             .AddSingleton<CustomerPages>()

@@ -215,7 +215,7 @@ internal sealed class TokenGate : IAsyncDisposable
             _cache.Add(Encoding.UTF8.GetBytes(token), result.Token, keysVersion);
         // Another spelling of exp may be the reason for a refusal.
         if ((result.Token ?? result.Holder) is { Fingerprint.Length: > 0 } signed)
-            _warnings.Look(signed);
+            _warnings.Report(signed);
         if (result.Token is { Warnings: [.., var reason] } barred && barred.Endpoints == EndpointPatterns.None)
             Refusals?.Record($"{_prefix}.require-endpoints", $"The token {barred.Fingerprint} is refused for every endpoint: {reason}.");
         return result;

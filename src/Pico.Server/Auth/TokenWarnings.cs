@@ -20,7 +20,7 @@ internal sealed partial class TokenWarnings(string prefix, TimeProvider time, IL
     private LogThrottle _throttle;
 
     /// <summary>Logs any warnings of the newly verified <paramref name="token"/>.</summary>
-    public void Look(VerifiedToken token)
+    public void Report(VerifiedToken token)
     {
         if (token.Warnings.Count == 0)
             return;

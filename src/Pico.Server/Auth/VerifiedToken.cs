@@ -37,7 +37,7 @@ internal sealed record VerifiedToken
     public bool HasLostKey => Grant?.IsKeyRemoved ?? Key?.IsRemoved ?? false;
 
     /// <summary>Its PicoWorkloadCluster; null for every other token.</summary>
-    public ClusterGrant? Grant { get; init; }
+    public WorkloadClusterGrant? Grant { get; init; }
 
     /// <summary>True for a ServiceAccount of another cluster. <see cref="Issuer"/> is that cluster's name.</summary>
     public bool IsOfWorkloadCluster => Account.Length > 0 && Namespace.Length == 0;

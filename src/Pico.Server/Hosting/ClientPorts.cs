@@ -8,7 +8,7 @@ namespace Pico.Server.Hosting;
 /// <summary>The ports that clients connect to, for draining: they close before all else.</summary>
 internal sealed class ClientPorts(
     ListeningPorts ports, EndpointPorts endpoints, RawConnections raw, ClientConnections connections, ForwardAcceptor forwards, LoneDrain lone,
-    Sessions sessions)
+    LingeringConnections sessions)
 {
     /// <summary>How many connections of clients are open.</summary>
     public int Connections => connections.Count;
@@ -17,7 +17,7 @@ internal sealed class ClientPorts(
     public LoneDrain Lone => lone;
 
     /// <summary>What passes them, and what passes this node for other nodes' clients.</summary>
-    public Sessions Sessions => sessions;
+    public LingeringConnections Sessions => sessions;
 
     /// <summary>Stops to listen for clients.</summary>
     public Task CloseAsync(CancellationToken cancellationToken) => Task.WhenAll(ports.CloseForClientsAsync(cancellationToken), endpoints.CloseAsync(cancellationToken));

@@ -21,7 +21,7 @@ internal sealed class CutHandover
     {
         (_outcomes, _open, _cluster, _time) = (outcomes, open, cluster, time);
         _notices = new CutNotices(FindHeir, time);
-        outcomes.Heir = TryTell;
+        outcomes.Heir = TryNotify;
     }
 
     /// <summary>
@@ -38,7 +38,7 @@ internal sealed class CutHandover
         await _notices.SendAsync().WaitAsync(limit, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private bool TryTell(CutNotice cuts)
+    private bool TryNotify(CutNotice cuts)
     {
         if (_isFinished)
             return true; // FinishAsync counted these cuts in advance

@@ -12,7 +12,7 @@ namespace Pico.Server.Hosting;
 /// Pico does not know the protocol inside a TCP connection. If the client sent the last bytes, it counts as waiting for an answer, however long that
 /// takes. So even one connection holds a node for minutes. The horizontal autoscaler does not count a node that lingers.
 /// </remarks>
-internal sealed partial class Linger(Sessions sessions, NodeLifecycle lifecycle, ServerOptions options, TimeProvider time, ILogger<Linger> logger)
+internal sealed partial class Linger(LingeringConnections sessions, NodeLifecycle lifecycle, ServerOptions options, TimeProvider time, ILogger<Linger> logger)
 {
     /// <summary>A connection that is silent for this long, and awaits no answer, counts as idle in a pool.</summary>
     public static readonly TimeSpan IdleLimit = TimeSpan.FromMinutes(3);

@@ -9,7 +9,7 @@ namespace Pico.Server.Hosting;
 /// What a node without others adds to its <see cref="Drain"/>. Nobody serves its clients between the closing of its ports and its next start, so it keeps
 /// that time short: the ports stay open while requests finish, and long streams are not waited for.
 /// </summary>
-internal sealed partial class LoneDrain(ClientConnections connections, Sessions sessions, TimeProvider time, ILogger<LoneDrain> logger)
+internal sealed partial class LoneDrain(ClientConnections connections, LingeringConnections sessions, TimeProvider time, ILogger<LoneDrain> logger)
 {
     /// <summary>If all requests end within this time, the next ones are expected to do so too, and few can have begun meanwhile.</summary>
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(500);

@@ -16,7 +16,7 @@ internal sealed class PendingPlaces
 {
     private const int LeastForClients = 8;
 
-    private static readonly long ClientBytes = (Floor.Connection + Floor.Tls).Total;
+    private static readonly long ClientBytes = (Reservation.Connection + Reservation.Tls).Total;
 
     private readonly MemoryLedger _ledger;
     private readonly PendingConnections _ofAgents;
@@ -53,7 +53,7 @@ internal sealed class PendingPlaces
         }
         finally
         {
-            // An agent exchanges its place for a floor next.
+            // An agent exchanges its place for a reservation next.
             if (context.Response.StatusCode != StatusCodes.Status101SwitchingProtocols)
                 place?.EndRequest();
         }
@@ -62,7 +62,7 @@ internal sealed class PendingPlaces
     /// <summary>Waits for the place that <paramref name="socket"/> needs, if any. The caller disposes of it.</summary>
     /// <param name="socket">A connection that was just accepted.</param>
     /// <param name="port">Where it came in.</param>
-    /// <param name="uncounted">How many clients the listener has accepted that have no floor yet.</param>
+    /// <param name="uncounted">How many clients the listener has accepted that have no reservation yet.</param>
     public async ValueTask<PendingConnections.Place?> EnterAsync(Socket socket, ServerPort port, int uncounted)
     {
         if (!port.IsForClients)

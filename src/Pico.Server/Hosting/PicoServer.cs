@@ -143,7 +143,7 @@ public sealed partial class PicoServer : IAsyncDisposable
         using var sending = new CancellationTokenSource(LastBytes, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, sending.Token);
         await _app.StopAsync(end.Token);
-        var sessions = _app.Services.GetRequiredService<Sessions>();
+        var sessions = _app.Services.GetRequiredService<LingeringConnections>();
         var (idle, inUse) = (sessions.ClosedIdle, sessions.ClosedInUse);
         var how = !isComplete || inUse > 0 ? "unfinished work was aborted" : idle > 0 ? "only idle connections remained" : "all work finished";
         LogStopped(how, inUse, idle);

@@ -13,7 +13,7 @@ internal sealed class Load
     /// <summary>How many are in flight.</summary>
     public int InFlight => Volatile.Read(ref _inFlight);
 
-    /// <summary>For an endpoint: what its streams and their connections take of the memory plan's floors.</summary>
+    /// <summary>For an endpoint: what its streams and their connections take of the memory plan's reservations.</summary>
     public long Memory => Volatile.Read(ref _memory);
 
     /// <summary>Changes <see cref="Memory"/>.</summary>

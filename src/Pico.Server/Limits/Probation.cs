@@ -11,7 +11,7 @@ internal sealed class Probation : IDisposable
     private long _cost;
 
     /// <param name="group">What such connections hold together.</param>
-    /// <param name="cost">The cost of the connection's floor.</param>
+    /// <param name="cost">The cost of the connection's reservation.</param>
     /// <param name="place">The place that it keeps for as long, if any.</param>
     public Probation(Load group, long cost, PendingConnections.Place? place = null)
     {

@@ -7,7 +7,7 @@ internal struct IdleWatch
     private TimeSpan _usedAt;
 
     /// <summary>Returns how long the byte count has been unchanged. Pass null for a connection that is busy regardless of its count.</summary>
-    public TimeSpan Look(long? bytes, TimeSpan now)
+    public TimeSpan Measure(long? bytes, TimeSpan now)
     {
         if (bytes is null || bytes != _bytes)
             _usedAt = now;

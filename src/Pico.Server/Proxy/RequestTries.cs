@@ -29,7 +29,7 @@ internal readonly record struct OutgoingRequest(RequestKind Kind, Destination De
     /// <summary>True if other requests can run on its connection at the same time, as with HTTP/2.</summary>
     public bool IsMultiplexed { get; init; }
 
-    /// <summary>At the door: the login and destination that its stream may serve again.</summary>
+    /// <summary>At the client proxy: the login and destination that its stream may serve again.</summary>
     public string? StreamKey { get; init; }
 
     /// <summary>For a plain request to a TCP endpoint: the client, in whose name the stream is opened.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Pico.Server.Relays;
 
-/// <summary>Who is connected now: this node's clients of the door, of <c>pico forward</c> and of TCP ports. Any thread.</summary>
+/// <summary>Who is connected now: this node's clients of the client proxy, of <c>pico forward</c> and of TCP ports. Any thread.</summary>
 /// <param name="time">The clock.</param>
 internal sealed class OpenConnections(TimeProvider time)
 {

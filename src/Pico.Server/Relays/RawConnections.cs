@@ -149,7 +149,7 @@ internal sealed class RawConnections(TimeProvider time)
         public LegJoin? Leg => pair as LegJoin;
 
         /// <summary>For how long the looks have found it idle.</summary>
-        public TimeSpan Look(TimeSpan now) => _idle.Look(pair.Bytes.IsWriting ? null : pair.Bytes.There + pair.Bytes.Back, now);
+        public TimeSpan Look(TimeSpan now) => _idle.Measure(pair.Bytes.IsWriting ? null : pair.Bytes.There + pair.Bytes.Back, now);
 
         /// <summary>Forgets the earlier looks, whose times counted from another start.</summary>
         public void Restart(TimeSpan turn) => (Turn, _idle) = (turn, default);

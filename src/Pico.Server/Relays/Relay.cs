@@ -15,7 +15,7 @@ namespace Pico.Server.Relays;
 /// <summary>
 /// Relays between a client and its service. Callers first admit the client and open the stream to the service.
 /// <code>
-///   port, door, TLS, forward ─▶ TcpAdmission ────┐
+///   port, client proxy, TLS, forward ─▶ TcpAdmission ────┐
 ///   a session's next leg ─────▶ ResumeAdmission ─┼─1▶ join ─2▶ list ─3▶ watch, accept ─4▶ bytes ─5▶ explain the end ─6▶ count out
 ///   another node's link ──────▶ LinkEntrance ────┘
 /// </code>
@@ -71,7 +71,7 @@ internal sealed partial class Relay(
     private ProxyError ReportEnd(RelayedConnection connection, StreamError end)
     {
         var (relayed, endpointId) = (connection.Relayed, connection.Upstream.EndpointId);
-        var verdict = EndTable.Judge(connection.CollectFacts(end, out var decided));
+        var verdict = EndTable.Evaluate(connection.CollectFacts(end, out var decided));
         var (error, cause) = LoggedEnds.Of(verdict.Reason, decided);
         relayed.Watch?.Explain(cause);
         if (verdict.Kind != EndKind.InOrder)

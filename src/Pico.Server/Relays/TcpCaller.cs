@@ -60,14 +60,14 @@ internal readonly record struct TcpCaller(ClientContext Context, IPEndPoint? Pee
     /// <summary>The ticket with which a forwarder asks for a leg of a session; null for all other clients.</summary>
     public SessionTicket? Session { get; init; }
 
-    /// <summary>True if the client used SOCKS5 at the door.</summary>
+    /// <summary>True if the client used SOCKS5 at the client proxy.</summary>
     public bool SpeaksSocks { get; init; }
 
     /// <summary>The client's protocol, as the access log names it.</summary>
     public string Protocol => this switch
     {
         { SpeaksSocks: true } => "SOCKS5",
-        { Entrance: TcpEntrance.Door } => "CONNECT",
+        { Entrance: TcpEntrance.ClientProxy } => "CONNECT",
         { Entrance: TcpEntrance.Passthrough } => "TLS",
         _ => "TCP",
     };

@@ -185,7 +185,7 @@ internal sealed partial class AgentTunnelHandler(
         routes.TryGet(endpointId, out var endpoint) && endpoint.Policy.IsPrivate ? RegistrationRule.AuthorizeAtReservedId(_tunnel!.Token, endpointId) : null;
 
     private bool MayServe(Upstream upstream) =>
-        admission.JudgeOwner(_tunnel!, upstream.EndpointId, upstream.Protocol) is null && JudgeByGossip(upstream.EndpointId) is null;
+        admission.AuthorizeOwner(_tunnel!, upstream.EndpointId, upstream.Protocol) is null && JudgeByGossip(upstream.EndpointId) is null;
 
     // The owner may have changed just now, when whoever ends the registrations of others could not see this one yet.
     private string? JudgeAgain(TunnelRecord tunnel, uint id, LocalUpstream upstream)

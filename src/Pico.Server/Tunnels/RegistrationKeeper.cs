@@ -57,7 +57,7 @@ internal sealed partial class RegistrationKeeper(
             foreach (var id in ids)
                 TryApply(id, () => Reconsider(id));
             foreach (var tunnel in ids.SelectMany(TunnelsOf).Distinct())
-                TryJudge(tunnel, ids);
+                TryReauthorize(tunnel, ids);
             TryApply(ids.Count == 1 ? ids.First() : $"{ids.Count} endpoints", () => streams.Review(ids));
             ids.Clear();
         }
@@ -89,11 +89,11 @@ internal sealed partial class RegistrationKeeper(
         : [];
 
     // A fault with one must not let all others keep what is no longer theirs.
-    private void TryJudge(TunnelRecord tunnel, HashSet<string> endpointIds)
+    private void TryReauthorize(TunnelRecord tunnel, HashSet<string> endpointIds)
     {
         try
         {
-            Judge(tunnel, endpointIds);
+            Reauthorize(tunnel, endpointIds);
         }
         catch (Exception exception)
         {
@@ -101,7 +101,7 @@ internal sealed partial class RegistrationKeeper(
         }
     }
 
-    private void Judge(TunnelRecord tunnel, HashSet<string> endpointIds)
+    private void Reauthorize(TunnelRecord tunnel, HashSet<string> endpointIds)
     {
         foreach (var (id, upstream) in tunnel.Upstreams)
         {

@@ -61,7 +61,7 @@ internal sealed partial class TunnelAccess(
             if (_verifiedAt is { } last && (RenewalInterval * (1 << _doublings)) - time.GetElapsedTime(last) is { Ticks: > 0 } pause)
                 await Task.Delay(TimerWait.For(pause), time); // 1
             _verifiedAt = time.GetTimestamp();
-            var refusal = admission.TakesRenewals(agent) ? await JudgeAsync(renewal, mayServe) : "this tunnel does not accept renewals";
+            var refusal = admission.TakesRenewals(agent) ? await AuthorizeAsync(renewal, mayServe) : "this tunnel does not accept renewals";
             if (refusal is not null)
                 LogRefused(logger, agent.Name, agent.Id, refusal);
             tunnel.Connection.Renewals.Answer(refusal);
@@ -85,7 +85,7 @@ internal sealed partial class TunnelAccess(
         }
     }
 
-    private async Task<string?> JudgeAsync(Renewal renewal, Func<Upstream, bool> mayServe)
+    private async Task<string?> AuthorizeAsync(Renewal renewal, Func<Upstream, bool> mayServe)
     {
         if (Volatile.Read(ref _isOver))
             return Over;

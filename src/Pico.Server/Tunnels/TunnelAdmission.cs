@@ -134,7 +134,7 @@ internal sealed class TunnelAdmission(
     /// <summary>Null if <paramref name="tunnel"/> may have one more endpoint, and that one, else the reason.</summary>
     public string? JudgeRegistration(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol)
     {
-        if (JudgeOwner(tunnel, endpointId, protocol) is { } refusal)
+        if (AuthorizeOwner(tunnel, endpointId, protocol) is { } refusal)
             return refusal;
         var most = options.Limits.EndpointsPerTunnel;
         // An agent registers an endpoint anew before it withdraws the former registration.
@@ -156,13 +156,13 @@ internal sealed class TunnelAdmission(
     }
 
     /// <summary>Null if the agent of <paramref name="tunnel"/> may have that endpoint at this moment, else the reason.</summary>
-    public string? JudgeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => rule.Authorize(tunnel.Token, endpointId, protocol);
+    public string? AuthorizeOwner(TunnelRecord tunnel, string endpointId, EndpointProtocol protocol) => rule.Authorize(tunnel.Token, endpointId, protocol);
 
     /// <summary>Null if <paramref name="upstream"/> may stay registered, else the reason. This binds it to its item, and records its ID if need be.</summary>
     public string? JudgeAgain(TunnelRecord tunnel, LocalUpstream upstream)
     {
         var hasLostRule = upstream.HasLostRule(isReserved: false);
-        var refusal = JudgeOwner(tunnel, upstream.EndpointId, upstream.Protocol);
+        var refusal = AuthorizeOwner(tunnel, upstream.EndpointId, upstream.Protocol);
         if (refusal is null && NeedsRecord(tunnel, upstream.EndpointId))
             rule.RecordAdmitted(tunnel.Token, upstream.EndpointId);
         if (refusal is not null || !hasLostRule)

@@ -3,7 +3,7 @@ using Pico.Options.Types;
 using Pico.Server.Auth;
 using Pico.Server.Limits;
 using Pico.Server.Tls;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 
 namespace Pico.Server.Upstreams;
 

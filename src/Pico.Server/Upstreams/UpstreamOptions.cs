@@ -32,7 +32,7 @@ public sealed class UpstreamOptions
     public TimeSpan MinResumeTimeout { get; set; } = Pico.Tunnel.Resuming.ResumeTable.DefaultMinTimeout;
 
     /// <summary><c>upstream.congestion-control</c>.</summary>
-    public string CongestionControl { get; set; } = Pico.Tunnel.Lines.CongestionControl.Default;
+    public string CongestionControl { get; set; } = Pico.Tunnel.NetworkPaths.CongestionControl.Default;
 
     /// <summary>TLS on the port, <c>upstream.tls.*</c>. Default: none.</summary>
     public TlsOptions Tls { get; } = new();

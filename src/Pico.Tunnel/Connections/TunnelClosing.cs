@@ -74,7 +74,7 @@ internal sealed class TunnelClosing(TunnelConnection tunnel, TunnelTransport tra
     {
         TunnelLog.ReportEnd(logger, tunnel.Remote.Name, tunnel.RemoteAddress, end, isOrderly);
         tunnel.Credit.Budget.Leave(tunnel.Credit);
-        tunnel.TellUndelivered();
+        tunnel.MarkUndelivered();
         var error = tunnel.BreaksStreamsWith;
         var streams = tunnel.Streams.BreakAll(end, error);
         try

@@ -266,7 +266,7 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// </summary>
     private Block? TakeBatch(ref StreamQueue served, out int length)
     {
-        FollowLine();
+        FollowPath();
         Refill(ref served);
         length = _length;
         _isToppingUp = !served.IsEmpty && !IsThin && _dataEnd - length >= MinTopUp;

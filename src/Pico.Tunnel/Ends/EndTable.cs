@@ -12,7 +12,7 @@ namespace Pico.Tunnel.Ends;
 public static class EndTable
 {
     /// <summary>The verdict on a connection that had reached its service.</summary>
-    public static EndVerdict Judge(in EndFacts facts)
+    public static EndVerdict Evaluate(in EndFacts facts)
     {
         var reason = FindReason(facts); // 1
         var verdict = VerdictOf(reason); // 2
@@ -20,7 +20,7 @@ public static class EndTable
     }
 
     /// <summary>The verdict on a connection whose OPEN was refused with <paramref name="code"/>.</summary>
-    public static EndVerdict JudgeRefusal(StreamError code) => VerdictOf(code switch
+    public static EndVerdict EvaluateRefusal(StreamError code) => VerdictOf(code switch
     {
         StreamError.UnknownEndpoint or StreamError.AccessWithdrawn or StreamError.CustomerSuspended => EndReason.NotServed,
         StreamError.DestinationForbidden => EndReason.Forbidden,
@@ -33,7 +33,7 @@ public static class EndTable
     /// <param name="refusal">The error of the last resume attempt.</param>
     /// <param name="dial">Why that attempt got no tunnel; null if it had one.</param>
     /// <param name="hasOtherSubject">The forwarder's token has another subject than the one that opened the session.</param>
-    public static EndReason? JudgeLastResume(StreamError refusal, TunnelError? dial, bool hasOtherSubject) => refusal switch
+    public static EndReason? EvaluateLastResume(StreamError refusal, TunnelError? dial, bool hasOtherSubject) => refusal switch
     {
         StreamError.AccessWithdrawn => EndReason.AccessWithdrawn,
         StreamError.CustomerSuspended => EndReason.CustomerSuspended,

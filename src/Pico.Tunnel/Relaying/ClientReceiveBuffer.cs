@@ -6,7 +6,9 @@ namespace Pico.Tunnel.Relaying;
 /// Grows the receive buffer of a server's client while its reader keeps up. The growth stays borrowed until the connection closes, and the buffer
 /// never shrinks: the client may fill a window that was advertised at any time, and the kernel would drop what exceeds the buffer.
 /// </summary>
-/// <remarks>The kernel's own tuning begins at four times the least size. With that in each floor, a server would admit 40 % fewer TCP connections.</remarks>
+/// <remarks>
+/// The kernel's own tuning begins at four times the least size. With that in each reservation, a server would admit 40 % fewer TCP connections.
+/// </remarks>
 /// <param name="pool">Lends the growth.</param>
 /// <param name="socket">The client's connection, whose buffer has its least size.</param>
 /// <param name="roundTrip">The round trip to the client.</param>

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Pico.Core.Tasks;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Resuming;
@@ -42,7 +42,7 @@ internal sealed partial class ResumableTransport(TunnelTransport first, ReplayBu
     public override string RemoteAddress => _address;
 
     /// <inheritdoc/>
-    public override ILine? Line => _current?.Line;
+    public override INetworkPath? Line => _current?.Line;
 
     /// <inheritdoc/>
     public override bool HasUnread => _current is { HasUnread: true };

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Pico.Tunnel.Connections;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Protocol;
 
 namespace Pico.Tunnel.Resuming;
@@ -13,7 +13,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     /// <summary>The minimum round trip assumed for window growth. Windows settle at about twice this time's worth of data, which is one batch.</summary>
     private static readonly TimeSpan MinRoundTrip = TimeSpan.FromMilliseconds(10);
 
-    private readonly RelayedLine _line = new(stream);
+    private readonly RelayedPath _path = new(stream);
     private readonly Stream _bytes = stream.AsStream();
     private readonly TaskCompletionSource _peerEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -21,7 +21,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override string RemoteAddress { get; } = remoteAddress;
 
     /// <inheritdoc/>
-    public override ILine? Line => _line;
+    public override INetworkPath? Line => _path;
 
     /// <inheritdoc/>
     public override ValueTask<int> ReceiveAsync(Memory<byte> buffer) => _bytes.ReadAsync(buffer);
@@ -30,7 +30,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
     public override void EndReceiving() => _peerEnded.TrySetResult();
 
     /// <inheritdoc/>
-    public override ValueTask SendAsync(Memory<byte> batch) => _line.WriteAsync(batch[Headroom..]);
+    public override ValueTask SendAsync(Memory<byte> batch) => _path.WriteAsync(batch[Headroom..]);
 
     /// <inheritdoc/>
     public override async ValueTask CloseAsync(TimeSpan deadline)
@@ -52,7 +52,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
 
     /// <summary>
     /// Returns the relaying node's window options for a stream that carries a tunnel over <paramref name="link"/>.
-    /// Windows start at the minimum and grow only while the agent's line keeps up, because small messages cannot overtake data already sent.
+    /// Windows start at the minimum and grow only while the agent's path keeps up, because small messages cannot overtake data already sent.
     /// </summary>
     internal static TunnelOptions WindowsOf(TunnelConnection link) => link.Options with
     {
@@ -61,8 +61,8 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
         MinRoundTrip = link.Time.TicksOf(MinRoundTrip),
     };
 
-    /// <summary>Estimates the line's rate from writes that wait for credit, because the socket is on the other node.</summary>
-    private sealed class RelayedLine(TunnelStream stream) : ILine
+    /// <summary>Estimates the path's rate from writes that wait for credit, because the socket is on the other node.</summary>
+    private sealed class RelayedPath(TunnelStream stream) : INetworkPath
     {
         private readonly TimeProvider _time = stream.Tunnel.Time;
         private Pacing _pacing = new(stream.Tunnel.Time.TimestampFrequency);
@@ -72,7 +72,7 @@ public sealed class StreamCarrier(TunnelStream stream, string remoteAddress) : T
 
         public bool IsFull => _isFull;
 
-        public LineFigures? Measure() => null;
+        public NetworkPathFigures? Measure() => null;
 
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
         public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)

@@ -49,7 +49,7 @@ public sealed class Session : IByteStream
         lock (_lock)
         {
             _state.OwesConfirmation = !isAgent;
-            TellLater();
+            ReportLater();
         }
 
         Legs.Follow(leg);
@@ -165,9 +165,9 @@ public sealed class Session : IByteStream
             (leg, _lent) = (_lent, null);
             isReplaced = leg is not null && !Legs.EndRead(leg, count);
             if (_state.Take(count, isEnd: _isEndLent && count == _state.LeftToTake))
-                Legs.Tell();
+                Legs.Report();
             else
-                TellLater();
+                ReportLater();
             if (_state.IsComplete)
                 Legs.RaiseChanged();
         }
@@ -222,7 +222,7 @@ public sealed class Session : IByteStream
         lock (_lock)
         {
             _state.End();
-            Legs.Tell();
+            Legs.Report();
         }
     }
 
@@ -258,7 +258,7 @@ public sealed class Session : IByteStream
         {
             _isTickDue = false;
             if (_state.Tick())
-                Legs.Tell();
+                Legs.Report();
         }
     }
 
@@ -276,7 +276,7 @@ public sealed class Session : IByteStream
             leg = count == 0 || _sender.IsReplaying ? null : Legs.Current;
             changed = count == data.Length ? null : Legs.Changed;
             if (changed is not null && _state.Urge())
-                Legs.Tell();
+                Legs.Report();
         }
 
         if (_sender.IsHeldBack)
@@ -319,7 +319,7 @@ public sealed class Session : IByteStream
         return new ReadResult(buffer, isCanceled: false, _isEndLent);
     }
 
-    private void TellLater()
+    private void ReportLater()
     {
         if (_isTickDue || !_state.HasUntold)
             return;

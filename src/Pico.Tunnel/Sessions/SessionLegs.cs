@@ -137,7 +137,7 @@ public sealed class SessionLegs
         StreamError refusal;
         lock (_lock)
         {
-            refusal = _error != StreamError.None || _isClosed ? StreamError.UnknownSession : _state.Judge(asked, _sender.KeptFrom);
+            refusal = _error != StreamError.None || _isClosed ? StreamError.UnknownSession : _state.ValidateResume(asked, _sender.KeptFrom);
             if (refusal == StreamError.None)
             {
                 leg.Accept(_state.Answer(session));
@@ -171,7 +171,7 @@ public sealed class SessionLegs
         lock (_lock)
         {
             _onBroken = (callback, state);
-            TellBroken();
+            ReportBroken();
         }
     }
 
@@ -202,7 +202,7 @@ public sealed class SessionLegs
             else
             {
                 _error = error;
-                TellBroken();
+                ReportBroken();
             }
 
             RaiseChanged();
@@ -220,7 +220,7 @@ public sealed class SessionLegs
     }
 
     /// <summary>Sends PROGRESS. Losing a report with its leg is harmless, since each new leg starts with one. The caller holds the lock.</summary>
-    internal void Tell() => _leg.Leg!.Send(_state.Tell());
+    internal void Report() => _leg.Leg!.Send(_state.NextReport());
 
     /// <summary>
     /// Skips bytes already consumed from an earlier leg, at most <paramref name="count"/>, and returns how many. The caller holds the lock.
@@ -301,7 +301,7 @@ public sealed class SessionLegs
         var former = _leg;
         (_leg, _position, _isFirst, _isConfirmed, _isAskedToMove, PeerReason) = (leg, position, false, false, false, null);
         EndWait();
-        Tell();
+        Report();
         if (_sender.RecordLeg())
             _replay = new SessionReplay(leg, this, _sender, _lock).Start();
         return former;
@@ -330,7 +330,7 @@ public sealed class SessionLegs
             (_isConfirmed, _isAskedToMove) = (true, _isAskedToMove || isAsked);
             var hasRoom = _sender.Trim();
             if (_state.IsAwaited)
-                Tell();
+                Report();
             finishing = _state.IsComplete ? _acknowledged : null;
             if (isAsked || hasEnded || hasRoom || (_state.IsComplete && finishing is null))
                 RaiseChanged();
@@ -368,7 +368,7 @@ public sealed class SessionLegs
             // A RESET is never acknowledged, and can be lost if a node fails. So the forwarder confirms it with the agent afterwards.
             if (!endsWait && !IsWaiting && error != StreamError.TunnelLost && !_state.IsComplete)
                 BeginWait(SessionWait.ForPath);
-            TellBroken();
+            ReportBroken();
             RaiseChanged();
         }
 
@@ -390,7 +390,7 @@ public sealed class SessionLegs
     }
 
     /// <summary>With the lock held.</summary>
-    private void TellBroken()
+    private void ReportBroken()
     {
         if (_error == StreamError.None || _onBroken is not var (callback, state))
             return;

@@ -108,7 +108,7 @@ internal sealed class SessionState(int peerRoom = 0)
     }
 
     /// <summary>Builds the next PROGRESS, and marks it as sent.</summary>
-    public SessionProgress Tell()
+    public SessionProgress NextReport()
     {
         (_told, OwesConfirmation) = (Position, false);
         return new(Position, HasEnded ? Length : 0, Urgent: _urgent > Acknowledged ? _urgent : 0);
@@ -135,7 +135,7 @@ internal sealed class SessionState(int peerRoom = 0)
     /// <summary>Validates a resume attempt at the agent. Returns <see cref="StreamError.None"/>, or the code to refuse it with.</summary>
     /// <param name="asked">The attempt's ticket.</param>
     /// <param name="keptFrom">The oldest byte of this end's replay log.</param>
-    public StreamError Judge(SessionTicket asked, long keptFrom)
+    public StreamError ValidateResume(SessionTicket asked, long keptFrom)
     {
         if (asked.Attempt <= _attempt)
             return StreamError.Cancelled; // the attempt is stale, or a duplicate from another route

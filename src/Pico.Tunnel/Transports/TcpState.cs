@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Relaying;
 
 namespace Pico.Tunnel.Transports;

@@ -44,10 +44,10 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
 
     private const string HeldGauge = "pico_memory_held_bytes";
 
-    // The plan's floors, rounded up. The largest connection is a forwarder's tunnel with TLS.
-    private const int ConnectionFloor = 400 << 10;
-    private const int RelayedFloor = 88 << 10;
-    private const int AgentFloor = 64 << 10;
+    // The plan's reservations, rounded up. The largest connection is a forwarder's tunnel with TLS.
+    private const int ConnectionReservation = 400 << 10;
+    private const int RelayedReservation = 88 << 10;
+    private const int AgentReservation = 64 << 10;
     private const int BlocksOfAConnection = 64 << 10;
 
     /// <summary>The balancer's checks, and tunnels that are resumed through this server.</summary>
@@ -118,9 +118,9 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
     {
         var connections = Sum("pico_connections");
         var streams = Sum("pico_endpoint_in_flight") + Sum("pico_streams"); // one that is relayed for another server is not in flight here
-        Check("clients", (connections * ConnectionFloor) + (streams * RelayedFloor));
-        Check("agents", (Sum("pico_tunnels") + OtherAgentConnections) * AgentFloor);
-        Check("pools", 2 * streams * RelayedFloor); // up to half of a pool's capacity is spare
+        Check("clients", (connections * ConnectionReservation) + (streams * RelayedReservation));
+        Check("agents", (Sum("pico_tunnels") + OtherAgentConnections) * AgentReservation);
+        Check("pools", 2 * streams * RelayedReservation); // up to half of a pool's capacity is spare
         Check("uploads", 0);
         Check("blocks", connections * BlocksOfAConnection);
 

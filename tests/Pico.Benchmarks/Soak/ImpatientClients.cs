@@ -2,10 +2,10 @@ using System.Text.Json.Nodes;
 
 namespace Pico.Benchmarks.Soak;
 
-/// <summary>Clients that greet a database which hangs, give up, and close in order. They come through the sidecar and through the door.</summary>
+/// <summary>Clients that greet a database which hangs, give up, and close in order. They come through the sidecar and through the client proxy.</summary>
 internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster, SoakSidecar sidecar, ProxyClients proxyClients)
 {
-    private const int OfSidecar = 240, OfDoor = 60;
+    private const int OfSidecar = 240, OfClientProxy = 60;
 
     /// <summary>Only a failed keep-alive shows that such a client is gone.</summary>
     private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(200);
@@ -21,16 +21,16 @@ internal sealed class ImpatientClients(SoakContext context, SoakCluster cluster,
             var address = await sidecar.GetAddressAsync(StandingAgents.Hung, cancellationToken);
             for (var i = 0; i < OfSidecar; i++)
                 streams.Add(await CheckedConnection.ConnectAsync(address, cancellationToken));
-            for (var i = 0; i < OfDoor; i++)
+            for (var i = 0; i < OfClientProxy; i++)
             {
                 var connection = await CheckedConnection.ConnectAsync(cluster.Oldest.Proxy, cancellationToken);
-                streams.Add(await proxyClients.EnterDoorAsync(connection, StandingAgents.JobHung, job: i, cancellationToken));
+                streams.Add(await proxyClients.EnterClientProxyAsync(connection, StandingAgents.JobHung, job: i, cancellationToken));
             }
 
             foreach (var stream in streams)
                 await stream.WriteAsync(Greeting, cancellationToken);
             await WaitForConnectionsAsync(StandingAgents.Hung, OfSidecar);
-            await WaitForConnectionsAsync(StandingAgents.JobHung, OfDoor);
+            await WaitForConnectionsAsync(StandingAgents.JobHung, OfClientProxy);
         }
         finally
         {

@@ -6,10 +6,12 @@ namespace Pico.Benchmarks.Soak;
 /// <summary>How a node ends.</summary>
 internal enum NodeEvent
 {
-    /// <summary>It is killed. That can fail requests, connections of the door, and connections of <c>forward</c> that have carried no byte yet.</summary>
+    /// <summary>
+    /// It is killed. That can fail requests, connections of the client proxy, and connections of <c>forward</c> that have carried no byte yet.
+    /// </summary>
     Crash,
 
-    /// <summary>It drains. That can cut only connections of the door.</summary>
+    /// <summary>It drains. That can cut only connections of the client proxy.</summary>
     Stop,
 }
 

@@ -9,8 +9,8 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
 {
     private const int JobsAtOnce = 4;
 
-    /// <summary>One of so many jobs uses the door. The others send a request, and one of so many of those has a token with 500 endpoints.</summary>
-    private const int JobsPerDoor = 23, JobsPerLargeToken = 10;
+    /// <summary>One of so many jobs uses the client proxy. The others send a request, and one of so many of those has a token with 500 endpoints.</summary>
+    private const int JobsPerClientProxy = 23, JobsPerLargeToken = 10;
 
     private static readonly TimeSpan JobLifetime = TimeSpan.FromSeconds(5);
     private static readonly Scenario Medium = Scenario.All.Single(scenario => scenario.Name == "64k");
@@ -29,8 +29,8 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     /// <remarks>The balancer may not lead there before the second half. The endpoint's new series would then count as growth.</remarks>
     public Task DownloadAtOldestAsync() => GetAsync($"{cluster.Oldest.Proxy}", StandingAgents.RenewingWeb, Medium, () => _steadyToken);
 
-    /// <summary>Logs in at the door, on a connection to a proxy port, and gives the stream that leads to <paramref name="endpoint"/>.</summary>
-    public async Task<Stream> EnterDoorAsync(Stream connection, string endpoint, int job, CancellationToken cancellationToken)
+    /// <summary>Logs in at the client proxy, on a connection to a proxy port, and gives the stream that leads to <paramref name="endpoint"/>.</summary>
+    public async Task<Stream> EnterClientProxyAsync(Stream connection, string endpoint, int job, CancellationToken cancellationToken)
     {
         var tls = new SslStream(connection);
         await tls.AuthenticateAsClientAsync(cluster.ClientTls, cancellationToken);
@@ -49,12 +49,12 @@ internal sealed class ProxyClients(SoakContext context, SoakCluster cluster)
     private Task RunJobAsync(int number)
     {
         var isLarge = number % JobsPerLargeToken == 0;
-        if (number % JobsPerDoor != 0)
+        if (number % JobsPerClientProxy != 0)
             return GetAsync($"{cluster.Oldest.Proxy}", StandingAgents.JobWeb, Scenario.Small, () => Mint(number, StandingAgents.JobWeb, isLarge));
         return cluster.Losses.RunStepAsync("A connection of the door", StandingAgents.JobEcho, [NodeEvent.Crash, NodeEvent.Stop], async cancellationToken =>
         {
             await using var stream = await CheckedConnection.ConnectAsync(cluster.Oldest.Proxy, cancellationToken);
-            var entered = await EnterDoorAsync(stream, StandingAgents.JobEcho, number, cancellationToken);
+            var entered = await EnterClientProxyAsync(stream, StandingAgents.JobEcho, number, cancellationToken);
             using var connection = new CheckedConnection(StandingAgents.JobEcho, entered);
             await connection.BeginAsync(cancellationToken);
         });

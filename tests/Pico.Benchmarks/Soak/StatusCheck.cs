@@ -57,7 +57,7 @@ internal sealed partial class StatusCheck(SoakContext context, SoakCluster clust
 
     private bool IsListedCut(Match cut)
     {
-        // The end of a node cuts the door's connections, also those whose clients have given up and so report no loss.
+        // The end of a node cuts the client proxy's connections, also those whose clients have given up and so report no loss.
         var endpoint = cut.Groups["endpoint"].Value;
         if (endpoint is StandingAgents.JobEcho or StandingAgents.JobHung)
             return true;

@@ -25,7 +25,7 @@ internal static class RunVerb
         "--targets", "Targets", Target.All.Select(target => target.Name), byDefault: "the first four, which have TLS");
     private static readonly Option<string[]> Scenarios = CommonOptions.Names(
         "--scenarios", "Scenarios",
-        EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, DoorTransfer.Name, ApplicationWays.Name]),
+        EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, ClientProxyTransfer.Name, ApplicationWays.Name]),
         byDefault: "each target's own; the last four run only by name");
     private static readonly Option<int[]> Connections = new("--connections")
     {
@@ -78,8 +78,8 @@ internal static class RunVerb
             Show(ColdStart.Name, await ColdStart.RunAsync(context, plan.Repeat, cancellation));
         if (Runs(TcpPort.Name))
             Show(TcpPort.Name, await TcpPort.RunAsync(context, plan, cancellation));
-        if (Runs(DoorTransfer.Name))
-            Show(DoorTransfer.Name, await DoorTransfer.RunAsync(context, plan, cancellation));
+        if (Runs(ClientProxyTransfer.Name))
+            Show(ClientProxyTransfer.Name, await ClientProxyTransfer.RunAsync(context, plan, cancellation));
         if (Runs(ApplicationWays.Name))
             Show(ApplicationWays.Name, await ApplicationWays.RunAsync(context, plan, cancellation));
 

@@ -51,11 +51,11 @@ public sealed class NotesTests
     [InlineData("server: {config: {proxy: {auth: {jwks-url: 'https://example.com/keys'}}}}", true, true)]
     [InlineData("auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}", true, true)]
     [InlineData("{auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}, tests: {clientTokenSecret: mine}}", true, false)]
-    public async Task Notes_NameTheDoor_AndTheTokenThatHelmTestThenNeeds(string values, bool hasDoor, bool lacksToken)
+    public async Task Notes_NameTheClientProxy_AndTheTokenThatHelmTestThenNeeds(string values, bool hasClientProxy, bool lacksToken)
     {
         var notes = await Helm.NotesAsync(values);
 
-        Assert.Equal(hasDoor, notes.Contains("The SOCKS5 and HTTP proxy at", StringComparison.Ordinal));
+        Assert.Equal(hasClientProxy, notes.Contains("The SOCKS5 and HTTP proxy at", StringComparison.Ordinal));
         Assert.Equal(lacksToken, notes.Contains("tests.clientTokenSecret", StringComparison.Ordinal));
     }
 

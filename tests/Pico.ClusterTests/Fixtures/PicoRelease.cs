@@ -54,7 +54,7 @@ public sealed class PicoRelease : IAsyncDisposable
         {
             if (_isInstalled)
                 return;
-            await new IdRecord(await ClusterAsync()).DeleteAsync();
+            await new IdRegistry(await ClusterAsync()).DeleteAsync();
             await (Images.AreOfANamedRelease ? InstallPackageAsync() : InstallAsync());
         }
         finally
@@ -69,7 +69,7 @@ public sealed class PicoRelease : IAsyncDisposable
         var kubectl = await ClusterAsync();
         if ((await HelmAsync("status", Name, "--namespace", Namespace)).ExitCode == 0)
             await UninstallAsync();
-        await new IdRecord(kubectl).DeleteAsync();
+        await new IdRegistry(kubectl).DeleteAsync();
         return kubectl;
     }
 

@@ -56,7 +56,7 @@ public sealed class IdOwnerTests(PicoRelease pico)
         Assert.Matches($"owner +namespace {owner.Name}", (await PicoProgram.RunAsync("status", "endpoint", id, "--server", $"{admin.Address}")).Text);
         await other.Kubectl.RunAsync("delete", "pep/thief", "--namespace", other.Name);
         await RunCommandOfEventAsync(other);
-        Assert.Equal(((string[])[owner.Name, other.Name]).Order(), await new IdRecord(pico.Kubectl).OwnersOfAsync(id));
+        Assert.Equal(((string[])[owner.Name, other.Name]).Order(), await new IdRegistry(pico.Kubectl).OwnersOfAsync(id));
         await ScaleAsync(owner, "original", 0);
         await UntilOnlyAsync(owner, id, "copy-");
     }
@@ -144,7 +144,7 @@ public sealed class IdOwnerTests(PicoRelease pico)
             var id = a.Endpoint($"race-{round}");
             var refusals = await Task.WhenAll(first.RegisterAsync(id), second.RegisterAsync(id));
 
-            var winner = Assert.Single(await new IdRecord(pico.Kubectl).OwnersOfAsync(id));
+            var winner = Assert.Single(await new IdRegistry(pico.Kubectl).OwnersOfAsync(id));
             var loss = $"endpoint_not_permitted: endpoint {id} belongs to namespace {winner}";
             Assert.Equal(winner == a.Name ? [null, loss] : (string?[])[loss, null], refusals);
             winsOfA += winner == a.Name ? 1 : 0;

@@ -47,7 +47,7 @@ public sealed class RecordLifetimeTests(PicoRelease pico)
 
         await home.ApplyAsync(manifest);
         (await home.Kubectl.TryApplyAsync(home.Name, manifest, "--server-side")).Succeeded();
-        Assert.Equal([home.Name], await new IdRecord(home.Kubectl, home.Name).OwnersOfAsync(id));
+        Assert.Equal([home.Name], await new IdRegistry(home.Kubectl, home.Name).OwnersOfAsync(id));
 
         // As with rbac.create=false and the Role of an earlier release.
         await home.Kubectl.RunAsync(

@@ -17,7 +17,7 @@ internal sealed class SharedId(string id, PicoRelease pico) : IAsyncDisposable
     {
         var team = await TestNamespace.CreateAsync(pico);
         _teams.Add(team);
-        await new IdRecord(pico.Kubectl).GiveAsync(id, [.. _teams.Select(each => each.Name)]);
+        await new IdRegistry(pico.Kubectl).GiveAsync(id, [.. _teams.Select(each => each.Name)]);
         await team.DeployAsync(Manifests.Service(team.Name, $"pico.dev/endpoints: {id}/8080"), team.Name);
         await UntilAllNamespacesServeAsync();
     }
@@ -38,7 +38,7 @@ internal sealed class SharedId(string id, PicoRelease pico) : IAsyncDisposable
     /// <summary>Checks that the record still lists all namespaces, and that no further one gets the ID.</summary>
     public async Task AssertOwnersAsync(TestNamespace stranger)
     {
-        Assert.Equal(_teams.Select(team => team.Name).Order(), await new IdRecord(pico.Kubectl).OwnersOfAsync(id));
+        Assert.Equal(_teams.Select(team => team.Name).Order(), await new IdRegistry(pico.Kubectl).OwnersOfAsync(id));
         Assert.Contains("belongs to namespace", await BareAgent.TryAsync(stranger, PicoRelease.Namespace, id), StringComparison.Ordinal);
     }
 

@@ -159,9 +159,9 @@ public sealed class UpgradeTests(PicoRelease pico)
         var token = await scene.Kubectl.RunAsync("create", "token", "default", "--namespace", scene.Name, "--audience", "pico-clients.pico.pico");
         await Eventually.TrueAsync($"the account that is listed for {id} reaches it", Patience, async _ =>
         {
-            // Each try has its own way to the door, since a port-forward ends when it loses a connection.
-            await using var door = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);
-            string[] proxy = ["--noproxy", "", "--proxy", door.Address.Authority, "--proxy-user", $"{id}:{token.Trim()}"];
+            // Each try has its own way to the client proxy, since a port-forward ends when it loses a connection.
+            await using var clientProxy = await PodPort.ForwardAsync(scene.Kubectl, PicoRelease.Namespace, "service/pico-proxy", 8000);
+            string[] proxy = ["--noproxy", "", "--proxy", clientProxy.Address.Authority, "--proxy-user", $"{id}:{token.Trim()}"];
             return (await Command.RunAsync(Tool.Curl, [.. proxy, "--silent", "--fail", "--max-time", "20", "http://web/"])).ExitCode == 0;
         });
     }

@@ -31,7 +31,7 @@ public sealed partial class RemoteServiceTests
     }
 
     [Fact]
-    public async Task Customer_ChangedAsTheDoorsGuideSays_GetsNoServiceForItsProxy_AndKeepsItsOneSecret()
+    public async Task Customer_ChangedAsTheClientProxyGuideSays_GetsNoServiceForItsProxy_AndKeepsItsOneSecret()
     {
         await scene.StartAsync();
         await scene.InviteAsync("umbrella");

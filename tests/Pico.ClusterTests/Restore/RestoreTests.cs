@@ -62,7 +62,7 @@ public sealed class RestoreTests(PicoRelease pico)
     {
         await _scene.RestoreByTheManualAsync();
         await _scene.UntilInjectsAsync();
-        Assert.Equal([Shop], await new IdRecord(Kubectl, Home).OwnersOfAsync(_scene.Shop.Endpoint("pods")));
+        Assert.Equal([Shop], await new IdRegistry(Kubectl, Home).OwnersOfAsync(_scene.Shop.Endpoint("pods")));
 
         await _shop.RestoreAsync(Backup.BuiltIn);
         await UntilNoAgentRunsAsync(_shop.Find("PicoEndpoint", "service"));

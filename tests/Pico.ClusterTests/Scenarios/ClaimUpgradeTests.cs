@@ -40,7 +40,7 @@ public sealed class ClaimUpgradeTests(PicoRelease pico)
             await UntilSettledAsync("waiting");
 
             // Both namespaces may have these IDs from now on, so that only the resources' ranks decide.
-            var record = new IdRecord(kubectl);
+            var record = new IdRegistry(kubectl);
             foreach (var id in (string[])["open", "closed", "free"])
                 await record.GiveAsync(id, a.Name, b.Name);
             await kubectl.RunAsync("scale", "deployment/pico-controller", "--replicas=0", "--namespace", PicoRelease.Namespace);

@@ -27,7 +27,7 @@ public sealed class ConflictTests(PicoRelease pico)
         Assert.DoesNotContain(owner.Name, Message(refused), StringComparison.Ordinal);
         await owner.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("first-", StringComparison.Ordinal));
 
-        await new IdRecord(owner.Kubectl).GiveAsync(id, rival.Name);
+        await new IdRegistry(owner.Kubectl).GiveAsync(id, rival.Name);
         await rival.UntilAllAnswerAsync(id, Patience, (status, body) => status == HttpStatusCode.OK && body.StartsWith("second-", StringComparison.Ordinal));
     }
 

@@ -134,7 +134,7 @@ public sealed class WorkloadClusterTests(WorkloadScene scene) : IClassFixture<Wo
         await scene.StartWithEndpointsAsync();
         await using var other = await TestNamespace.CreateAsync(scene.Pico);
         await scene.RunAsync($"kubectl -n {other.Name} create configmap pico-ca --from-file ca.crt=ca.pem");
-        await new IdRecord(other.Kubectl).GiveAsync("catalog", other.Name);
+        await new IdRegistry(other.Kubectl).GiveAsync("catalog", other.Name);
         await other.DeployAsync(Manifests.Service("other", "pico.dev/endpoints: catalog/8080"), "other");
         await UntilServedAsync(other);
         var before = await ReadinessAsync("pods");

@@ -14,7 +14,7 @@ public sealed class StoredClientsTests
     [Theory(Timeout = 900_000)]
     [InlineData(5)]
     [InlineData(13)]
-    public async Task Clients_OfAStoredRecord_AloneReachTheirCustomer_ByTheDoorAndByForward(int format)
+    public async Task Clients_OfAStoredRecord_AloneReachTheirCustomer_ByTheClientProxyAndByForward(int format)
     {
         using var cluster = new TokenIssuer("cluster");
         var keys = JsonNode.Parse(TokenIssuer.Jwks(cluster))!.AsObject();

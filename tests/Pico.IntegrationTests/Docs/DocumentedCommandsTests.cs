@@ -29,7 +29,7 @@ public sealed class DocumentedCommandsTests
         ["docs/sidecars.md"] = "needs a cluster: RestartCommandTests of Pico.ClusterTests",
         ["docs/upgrade.md"] = "needs a cluster: GuideValuesTests of Pico.ClusterTests",
         ["docs/ingress.md"] = "needs a cluster: IngressGuideTests of Pico.ClusterTests",
-        ["docs/door.md"] = "needs a customer's network: DoorGuideTests",
+        ["docs/door.md"] = "needs a customer's network: ClientProxyGuideTests",
         ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
         ["docs/install.md"] = "needs the files of a release",
         ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",

@@ -82,10 +82,10 @@ public sealed class TcpAlertsTests(Browser browser)
     {
         foreach (var login in Enumerable.Range(0, 20).Select(i => $"made-up-{i}:{password}"))
         {
-            await using var door = await RawConnection.ConnectAsync(scene.Nodes[0].Proxy);
+            await using var clientProxy = await RawConnection.ConnectAsync(scene.Nodes[0].Proxy);
             var basic = Convert.ToBase64String(Encoding.ASCII.GetBytes(login));
-            await door.SendAsync($"CONNECT db:1 HTTP/1.1\r\nHost: db:1\r\nProxy-Authorization: Basic {basic}\r\n\r\n");
-            Assert.StartsWith("HTTP/1.1 407", await door.ReadHeadAsync(), StringComparison.Ordinal);
+            await clientProxy.SendAsync($"CONNECT db:1 HTTP/1.1\r\nHost: db:1\r\nProxy-Authorization: Basic {basic}\r\n\r\n");
+            Assert.StartsWith("HTTP/1.1 407", await clientProxy.ReadHeadAsync(), StringComparison.Ordinal);
         }
 
         await scene.WhenEvaluatedAsync();

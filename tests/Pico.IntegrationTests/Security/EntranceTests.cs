@@ -30,7 +30,7 @@ public sealed class EntranceTests
         new("behind an untrusted HTTP balancer, relayed", 9300, Far, "source 10.1.0.8", IsHttp: true),
     ];
 
-    // The door needs keys, and a server with keys admits only listed servers.
+    // The client proxy needs keys, and a server with keys admits only listed servers.
     private static readonly Way[] WaysToKeyed =
     [
         new("directly", Keyed, Keyed, ""),

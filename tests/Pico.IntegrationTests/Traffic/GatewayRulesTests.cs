@@ -1,7 +1,7 @@
 using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Pico.IntegrationTests.Door;
+using Pico.IntegrationTests.ClientProxy;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Traffic;

@@ -1,4 +1,4 @@
-using Pico.IntegrationTests.Door;
+using Pico.IntegrationTests.ClientProxy;
 using Pico.IntegrationTests.Fixtures;
 using static Pico.IntegrationTests.Workers.WorkersNetwork;
 
@@ -37,7 +37,7 @@ public sealed class WorkersGuideTests
     [Fact(Timeout = 900_000)]
     public async Task PsqlPythonAndJdbc_ReachTheDatabase_AndThePoolFindsItAgainAfterTheSidecarIsKilled()
     {
-        DoorGuideTests.Java.Require();
+        ClientProxyGuideTests.Java.Require();
         Tool.Psql.Require();
         if (!Array.TrueForAll(Jars, File.Exists) || (await Command.RunAsync(Tool.Python, "-c", "import psycopg")).ExitCode != 0)
             throw Tool.Missing("A driver for PostgreSQL", "libhikaricp-java libpostgresql-jdbc-java python3-psycopg");

@@ -1,5 +1,5 @@
 using Pico.Core.Customers;
-using Pico.IntegrationTests.Door;
+using Pico.IntegrationTests.ClientProxy;
 using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Workers;

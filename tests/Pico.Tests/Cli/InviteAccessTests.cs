@@ -179,7 +179,7 @@ public sealed class InviteAccessTests : IDisposable
         return (output, error);
     }
 
-    private static CustomerRecord Read(string yaml) => CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single();
+    private static Customer Read(string yaml) => CustomerDocuments.Read(YamlDocuments.Read(yaml)).Single();
 
     // As the customer's administrator would.
     private static string Add(string form, string file, string lines)

@@ -181,7 +181,7 @@ public sealed class InviteTests : IDisposable
         Assert.DoesNotContain(secret, error, StringComparison.Ordinal);
     }
 
-    private async Task<(CustomerRecord Record, string Error)> InviteAsync(string[] arguments)
+    private async Task<(Customer Record, string Error)> InviteAsync(string[] arguments)
     {
         var (exitCode, yaml, error) = await CommandLine.RunAsync(["invite", "acme", .. arguments, "--server", "wss://agents.example.com", "--out", Out]);
         Assert.True(exitCode == 0, error);

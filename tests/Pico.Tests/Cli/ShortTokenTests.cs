@@ -5,7 +5,7 @@ using Pico.Tests.Fixtures.Cli;
 
 namespace Pico.Tests.Cli;
 
-/// <summary>Tokens for the door: <c>--short</c> and <c>--cut-off</c> of <c>pico token mint</c>.</summary>
+/// <summary>Tokens for the client proxy: <c>--short</c> and <c>--cut-off</c> of <c>pico token mint</c>.</summary>
 public sealed class ShortTokenTests : IDisposable
 {
     private readonly TempFolder _folder = new();

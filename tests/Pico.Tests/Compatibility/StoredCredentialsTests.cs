@@ -73,13 +73,13 @@ public sealed class StoredCredentialsTests
     [MemberData(nameof(WithShortTokens))]
     public async Task ShortToken_OpensOnlyItsEndpoint(int format)
     {
-        await using var scene = await DoorScene.StartAsync(options => options.Proxy.Auth.PublicKey = StoredData.Read(format, "pico.pub"));
+        await using var scene = await ClientProxyScene.StartAsync(options => options.Proxy.Auth.PublicKey = StoredData.Read(format, "pico.pub"));
         await scene.AddCustomerAsync("acme");
         await scene.AddCustomerAsync("globex");
         var token = StoredData.Read(format, "door.token").Trim();
 
-        Assert.Equal(DoorCaller.Open, await scene.AskAsync(DoorCaller.Socks, "acme-net", token));
-        Assert.Equal(DoorCaller.LoginRefused, await scene.AskAsync(DoorCaller.Socks, "globex-net", token));
+        Assert.Equal(ClientProxyCaller.Open, await scene.AskAsync(ClientProxyCaller.Socks, "acme-net", token));
+        Assert.Equal(ClientProxyCaller.LoginRefused, await scene.AskAsync(ClientProxyCaller.Socks, "globex-net", token));
     }
 
     [Theory]

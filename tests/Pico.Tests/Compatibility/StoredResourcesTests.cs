@@ -59,8 +59,8 @@ public sealed class StoredResourcesTests
     [MemberData(nameof(WithIds))]
     public async Task Server_GivesEachRecordedId_OnlyToItsNamespaces_AndKeepsTheEntries(int format)
     {
-        await using var scene = new RecordScene();
-        scene.Api.Put(RecordScene.Path, Read(format)[RecordScene.Path]);
+        await using var scene = new RegistryScene();
+        scene.Api.Put(RegistryScene.Path, Read(format)[RegistryScene.Path]);
         var server = await scene.StartAsync();
         var (shop, other) = (await scene.ConnectAsync(server, "shop"), await scene.ConnectAsync(server, "other"));
         var stranger = await scene.ConnectAsync(server, "stranger");

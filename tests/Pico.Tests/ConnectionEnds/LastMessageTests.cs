@@ -176,7 +176,7 @@ public sealed class LastMessageTests : IAsyncDisposable
                 await stream.WriteAsync(await ClientHelloTests.RealHello("db.example.com"), Stop);
                 break;
             case "door":
-                Assert.Equal(DoorCaller.Open, await new DoorCaller(stream).AskAsync(DoorCaller.Connect, "db", _token, "db:5432"));
+                Assert.Equal(ClientProxyCaller.Open, await new ClientProxyCaller(stream).AskAsync(ClientProxyCaller.Connect, "db", _token, "db:5432"));
                 break;
             case "upgrade":
                 var fields = $"x-pico-endpoint: db\r\nx-pico-authorization: Bearer {_token}\r\nConnection: Upgrade\r\nUpgrade: websocket";

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Pico.Agent.Serving;
 using Pico.Agent.Sockets;
 using Pico.Tests.Fixtures.Tunnel;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Transports;

@@ -182,7 +182,7 @@ internal sealed partial class SessionResumer(ForwardSessions sessions, Session s
 
     private void GiveUp(StreamError refusal, TunnelError? dial, string cause)
     {
-        var decision = EndTable.JudgeLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
+        var decision = EndTable.EvaluateLastResume(refusal, dial, hasOtherSubject: sessions.Tunnel.Credential?.Subject != _subject);
         if (_legs.Error == StreamError.None) // the client may have reset the session first
             session.GivenUpFor = decision;
         _legs.GiveUp(decision == EndReason.OtherSubject

@@ -1,7 +1,7 @@
 using System.Runtime.Versioning;
 using System.Text;
 using Pico.AgentCommands.Status;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 
 namespace Pico.AgentCommands.Installing.Systemd;
 

@@ -207,7 +207,7 @@ internal sealed class WindowsSetup(WindowsAgent agent, IFolderRights rights, str
     }
 
     private bool IsProtected(string path) =>
-        Path.IsPathFullyQualified(path) && !NetworkPath.Is(path)
+        Path.IsPathFullyQualified(path) && !UncPath.Is(path)
         && agent.Folder.Equals(Path.GetDirectoryName(Path.GetFullPath(path)), StringComparison.OrdinalIgnoreCase);
 
     private void Tidy()

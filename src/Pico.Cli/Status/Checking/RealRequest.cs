@@ -69,7 +69,7 @@ internal sealed class RealRequest(StatusCheckSettings settings, string token, Se
             if (CodeOf(response) is { Length: > 0 } code)
                 return Explain(
                     code, $"GET {settings.Path} returned {(int)response.StatusCode} {code}", Detail(await response.Content.ReadAsStringAsync(deadline.Token)));
-            return judge.Judge(address, response, $"GET {settings.Path} returned {(int)response.StatusCode} after {took} ms");
+            return judge.Evaluate(address, response, $"GET {settings.Path} returned {(int)response.StatusCode} after {took} ms");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {

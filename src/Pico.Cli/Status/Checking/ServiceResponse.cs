@@ -15,7 +15,7 @@ internal sealed class ServiceResponse(EndpointStatus endpoint)
     private readonly string? _fixedHost = endpoint.Settings?.FirstOrDefault(static setting => setting.Name == "host")?.Value;
 
     /// <summary>The finding for the response to a request for <paramref name="address"/>. <paramref name="summary"/> has its status and time.</summary>
-    public Finding Judge(Uri address, HttpResponseMessage response, string summary) => response.StatusCode switch
+    public Finding Evaluate(Uri address, HttpResponseMessage response, string summary) => response.StatusCode switch
     {
         >= HttpStatusCode.InternalServerError => Finding.Doubtful(
             Step, $"{summary}, from the service itself", "The request reached the service; check the service's own log for the cause."),

@@ -40,7 +40,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
         }
 
         if (token.Length == 0 && _endpoint.NeedsToken == true)
-            return JudgeUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client token", AdviseToken()));
+            return EvaluateUntried(Finding.Doubtful(Name, $"not tried: {_endpoint.Id} needs a client token", AdviseToken()));
 
         var request = new RealRequest(settings, token, new ServiceResponse(_endpoint), time);
         var connection = new RealConnection(settings, token, _endpoint.TakesDestinations, time);
@@ -48,7 +48,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
             : NeedsForward(token) ? await connection.OpenAsync(request, cancellationToken)
             : await request.SendAsync(cancellationToken);
         if (finding == AddressNotPermitted)
-            return JudgeUntried(SettingValues("access").Contains("nobody") ? AdmitsNobody : finding);
+            return EvaluateUntried(SettingValues("access").Contains("nobody") ? AdmitsNobody : finding);
         if (finding is { Verdict: CheckVerdict.Broken, Step: Name })
             return await AddCauseAsync(finding, cancellationToken);
 
@@ -83,7 +83,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
     }
 
     // Without a connection of its own, the check goes by what the servers know.
-    private Finding JudgeUntried(Finding untried)
+    private Finding EvaluateUntried(Finding untried)
     {
         if (server.InCluster is { ServiceError: { } serviceError, IsServiceErrorStale: false })
             return Finding.Broken(

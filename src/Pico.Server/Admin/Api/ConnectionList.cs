@@ -105,7 +105,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, En
             Number = connection.Number,
             Entrance = caller.Entrance switch
             {
-                TcpEntrance.Door => "door",
+                TcpEntrance.ClientProxy => "door",
                 TcpEntrance.Forward => "forward",
                 TcpEntrance.Passthrough => "passthrough",
                 _ => "port",

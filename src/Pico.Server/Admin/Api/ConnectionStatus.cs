@@ -1,6 +1,6 @@
 namespace Pico.Server.Admin.Api;
 
-/// <summary>One open connection of the door, of <c>pico forward</c> or of a TCP port.</summary>
+/// <summary>One open connection of the client proxy, of <c>pico forward</c> or of a TCP port.</summary>
 public sealed record ConnectionStatus
 {
     /// <summary>The node that the client is connected to.</summary>

@@ -10,37 +10,37 @@ namespace Pico.Server.Admin.Customers;
 /// <summary>Gathers a customer's facts, and converts the assessed health to the Admin API's types.</summary>
 internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpoints, TimeProvider time)
 {
-    public CustomerHealth Assess(CustomerRecord record, ClusterView cluster) =>
-        FactsOf(record, Snapshot(record, cluster), cluster).Assess(time.GetUtcNow());
+    public CustomerHealth Assess(Customer customer, ClusterView cluster) =>
+        FactsOf(customer, Snapshot(customer, cluster), cluster).Assess(time.GetUtcNow());
 
     /// <summary>The warnings about a customer's agents; none if its record is gone.</summary>
     public IReadOnlyList<HealthFinding> WarningsOf(CustomerPresence presence) =>
-        routes.Catalog.Customers.Find(presence.Name) is { } record ? AgentWarnings.Of(record, presence, time.GetUtcNow()) : [];
+        routes.Catalog.Customers.Find(presence.Name) is { } customer ? AgentWarnings.Of(customer, presence, time.GetUtcNow()) : [];
 
-    public CustomerStatus Describe(CustomerRecord record, ClusterView cluster)
+    public CustomerStatus Describe(Customer customer, ClusterView cluster)
     {
-        var snapshots = Snapshot(record, cluster);
-        var facts = FactsOf(record, snapshots, cluster);
-        var (health, traffic) = (facts.Assess(time.GetUtcNow()), cluster.Snapshot.TrafficOf(record.Name));
-        var lastsForEver = record.Credentials.Any(static credential => credential.Expires is null);
+        var snapshots = Snapshot(customer, cluster);
+        var facts = FactsOf(customer, snapshots, cluster);
+        var (health, traffic) = (facts.Assess(time.GetUtcNow()), cluster.Snapshot.TrafficOf(customer.Name));
+        var lastsForEver = customer.Credentials.Any(static credential => credential.Expires is null);
         return new CustomerStatus
         {
-            Name = record.Name,
-            Labels = record.Labels,
+            Name = customer.Name,
+            Labels = customer.Labels,
             State = MetricLabel.Of(health.State),
             Cause = FindingTable.CodeOf(health.Cause),
             Reason = health.Reason,
             Warnings = [.. health.Warnings.Select(CustomerWarning.Of)],
             Since = health.Since,
             LastHeardAt = facts.LastHeardAt,
-            ExpiresAt = lastsForEver ? null : record.Credentials.Max(static credential => credential.Expires),
+            ExpiresAt = lastsForEver ? null : customer.Credentials.Max(static credential => credential.Expires),
             RequestsPerSecond = Math.Round(snapshots.Sum(static each => each.Traffic.RequestsPerSecond), 2),
             ErrorsPerSecond = Math.Round(snapshots.Sum(static each => each.Traffic.ErrorsPerSecond), 2),
             BytesReceived = traffic.BytesReceived,
             BytesSent = traffic.BytesSent,
             Connections = traffic.Connections,
             ReadyEndpoints = health.Endpoints.Count(static endpoint => endpoint.IsReady),
-            Endpoints = [.. record.Endpoints.Select((entry, i) => Describe(entry, snapshots[i], health.Endpoints[i]))],
+            Endpoints = [.. customer.Endpoints.Select((entry, i) => Describe(entry, snapshots[i], health.Endpoints[i]))],
             Agents = facts.Presence.Agents,
             LastSeen = facts.Presence.LastSeen,
             LastRefusal = facts.Presence.LastRefusal,
@@ -48,11 +48,11 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         };
     }
 
-    private CustomerFacts FactsOf(CustomerRecord record, List<EndpointSnapshot> snapshots, ClusterView cluster) =>
-        new(record, cluster.Snapshot.PresenceOf(record.Name), [.. snapshots.Select(FactsOf)])
+    private CustomerFacts FactsOf(Customer customer, List<EndpointSnapshot> snapshots, ClusterView cluster) =>
+        new(customer, cluster.Snapshot.PresenceOf(customer.Name), [.. snapshots.Select(FactsOf)])
         {
-            Problems = [.. cluster.Customers.ProblemsOf(record)],
-            Troubles = [.. routes.Catalog.FindIdsLeftTo([record]).SelectMany(cluster.Snapshot.TroublesOf)],
+            Problems = [.. cluster.Customers.ProblemsOf(customer)],
+            Troubles = [.. routes.Catalog.FindIdsLeftTo([customer]).SelectMany(cluster.Snapshot.TroublesOf)],
             NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
         };
 
@@ -66,8 +66,8 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
         return new PermittedEndpoint(entry.Id, protocol, entry.IsPublic, health.State, health.Reason, FindingTable.CodeOf(health.Cause));
     }
 
-    private List<EndpointSnapshot> Snapshot(CustomerRecord record, ClusterView cluster) =>
-        [.. record.Endpoints.Select(entry => Snapshot(entry.Id, cluster))];
+    private List<EndpointSnapshot> Snapshot(Customer customer, ClusterView cluster) =>
+        [.. customer.Endpoints.Select(entry => Snapshot(entry.Id, cluster))];
 
     // The agents, traffic and outages of an ID that the customer has lost are its owner's.
     private EndpointSnapshot Snapshot(string endpointId, ClusterView cluster)

@@ -34,7 +34,7 @@ internal sealed class EventSources(EventLog log)
         services.GetRequiredService<OwnCustomers>().Listen();
         var clusters = services.GetRequiredService<OwnWorkloadClusters>();
         clusters.Listen();
-        services.GetRequiredService<DeletedClusters>().Listen(); // after Expectations, which records the losses that this takes back
+        services.GetRequiredService<DeletedWorkloadClusters>().Listen(); // after Expectations, which records the losses that this takes back
         services.GetService<PeerDirectory>()?.Went += (_, _) => clusters.RecordServerLoss();
         services.GetRequiredService<OwnLists>().Listen();
         var outcomes = services.GetRequiredService<TcpOutcomes>();

@@ -42,7 +42,7 @@ internal sealed class AgentHistory(
     private readonly RecentMap<Refusal> _answers = new(Capacity, new(time, RetryTime)); // detects retries; keyed by customer or endpoint, plus reason
     private readonly ConditionalWeakTable<TunnelRecord, StrongBox<Departure?>> _ends = [];
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
-    private readonly ConditionalWeakTable<Refusal, CustomerRecord> _refusedUnder = []; // the customer's record at the time of the refusal
+    private readonly ConditionalWeakTable<Refusal, Customer> _refusedUnder = []; // the customer's record at the time of the refusal
     private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels still closing when their record was recreated
     private readonly ChangeSignal _customerLost = new();
     private long _outageAt; // timestamp of the last mass disconnect; 0 if none
@@ -185,9 +185,9 @@ internal sealed class AgentHistory(
         : tunnel.Connection.IsSilent;
 
     // Clears the history of recreated records, since events under a deleted record do not apply to a new one of the same name.
-    private void Forget(IReadOnlyList<CustomerRecord> records)
+    private void Forget(IReadOnlyList<Customer> customers)
     {
-        var names = records.Select(static record => record.Name).ToHashSet();
+        var names = customers.Select(static customer => customer.Name).ToHashSet();
         foreach (var tunnel in tunnels.All.Where(tunnel => names.Contains(tunnel.Token.Customer)))
             _ofDeletedRecords.TryAdd(tunnel, null);
         foreach (var name in names)
@@ -196,7 +196,7 @@ internal sealed class AgentHistory(
             _customerRefusals.Remove(name);
         }
 
-        foreach (var endpointId in routes.Catalog.FindIdsLeftTo(records))
+        foreach (var endpointId in routes.Catalog.FindIdsLeftTo(customers))
         {
             _withdrawals.Remove(endpointId);
             _endpointRefusals.Remove(endpointId);
@@ -282,8 +282,8 @@ internal sealed class AgentHistory(
     private void OnRefused(AgentRefusal refused)
     {
         var refusal = new Refusal(time.GetUtcNow(), EventLog.Cut(refused.Why), refused.Address);
-        if (customers.Find(refused.Customer) is { } record)
-            _refusedUnder.Add(refusal, record);
+        if (customers.Find(refused.Customer) is { } customer)
+            _refusedUnder.Add(refusal, customer);
         if (refused.Customer.Length > 0)
             Record(_customerRefusals, refused.Customer, refusal, DepartureOfCustomer(refused.Customer));
         var named = FindMeant(refused).Take(EventLog.MaxEndpoints);
@@ -317,7 +317,7 @@ internal sealed class AgentHistory(
         changes.Raise();
     }
 
-    private bool IsOutdated(Refusal refusal) => _refusedUnder.TryGetValue(refusal, out var record) && !record.Equals(customers.Find(record.Name));
+    private bool IsOutdated(Refusal refusal) => _refusedUnder.TryGetValue(refusal, out var customer) && !customer.Equals(customers.Find(customer.Name));
 
     private void OnEjected(Upstream upstream, StreamError error)
     {

@@ -11,7 +11,7 @@ namespace Pico.Server.Admin.Fleet;
 /// Later it copies the departures of customers, so that those survive a crash of the node that held the tunnel.
 /// </summary>
 internal sealed class Inheritance(
-    PeerReports peers, Expectations expectations, AgentHistory history, DeletedClusters deleted, NodeLifecycle lifecycle, OwnWorkloadClusters clusters,
+    PeerReports peers, Expectations expectations, AgentHistory history, DeletedWorkloadClusters deleted, NodeLifecycle lifecycle, OwnWorkloadClusters clusters,
     TimeProvider time)
 {
     private const int MaxAttempts = 10;

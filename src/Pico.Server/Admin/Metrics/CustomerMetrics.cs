@@ -59,7 +59,7 @@ internal sealed class CustomerMetrics
         if (!CanJudge || _customers.All.Count == 0)
             return [];
         var view = _views.Alone();
-        return view.Customers.All.Where(static record => record.Endpoints.Count > 0).Select(record => (record.Name, _reporter.Assess(record, view)));
+        return view.Customers.All.Where(static customer => customer.Endpoints.Count > 0).Select(customer => (customer.Name, _reporter.Assess(customer, view)));
     }
 
     private IEnumerable<Measurement<int>> MeasureStates()

@@ -41,10 +41,10 @@ internal sealed class HealthMetrics
         long.TryParse(digest.AsSpan(0, Math.Min(digest.Length, 12)), NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
     private IEnumerable<Measurement<int>> MeasureBroken() =>
-        _lists.Look().Select(static list => new Measurement<int>(list.Error is null ? 0 : 1, List(list.Name)));
+        _lists.Snapshot().Select(static list => new Measurement<int>(list.Error is null ? 0 : 1, List(list.Name)));
 
     private IEnumerable<Measurement<long>> MeasureDigests() =>
-        _lists.Look().Where(static list => list.Digest is not null).Select(static list => new Measurement<long>(NumberOf(list.Digest!), List(list.Name)));
+        _lists.Snapshot().Where(static list => list.Digest is not null).Select(static list => new Measurement<long>(NumberOf(list.Digest!), List(list.Name)));
 
     private IEnumerable<Measurement<double>> MeasureCertificates() => ListCertificates().Select(static each => OfPort(each.Port, each.Remaining));
 

@@ -1,4 +1,4 @@
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 
 namespace Pico.Server.Admin.Status;
 
@@ -9,6 +9,6 @@ namespace Pico.Server.Admin.Status;
 public sealed record LineStatus(long BytesPerSecond, long Retransmissions, string CongestionControl)
 {
     /// <summary>Null if the figures are not known.</summary>
-    internal static LineStatus? Of(LineFigures? figures) =>
+    internal static LineStatus? Of(NetworkPathFigures? figures) =>
         figures is { } known ? new LineStatus(known.BytesPerSecond, known.Retransmissions, known.CongestionControl) : null;
 }

@@ -75,7 +75,7 @@ internal sealed class EndpointCatalog : IDisposable
         ClaimSource?.Registry?.NamespacesOf(endpointId));
 
     /// <summary>The IDs of the entries of <paramref name="customers"/>, without those that they lose to another owner.</summary>
-    public IEnumerable<string> FindIdsLeftTo(IEnumerable<CustomerRecord> customers) => IdsOf(customers).Where(id => Find(id).CustomersRival is null);
+    public IEnumerable<string> FindIdsLeftTo(IEnumerable<Customer> customers) => IdsOf(customers).Where(id => Find(id).CustomersRival is null);
 
     /// <summary>The IDs that the customer <paramref name="name"/> has; empty if there is no such customer.</summary>
     public IEnumerable<string> IdsOfCustomer(string name) => _customers.Find(name) is { } customer ? FindIdsLeftTo([customer]) : [];
@@ -99,7 +99,7 @@ internal sealed class EndpointCatalog : IDisposable
         ClaimSource?.Released -= RaiseReleased;
     }
 
-    private static IEnumerable<string> IdsOf(IEnumerable<CustomerRecord> customers) =>
+    private static IEnumerable<string> IdsOf(IEnumerable<Customer> customers) =>
         customers.SelectMany(static customer => customer.Endpoints, static (_, entry) => entry.Id);
 
     private void RaiseChanged(string endpointId) => Changed?.Invoke(endpointId);

@@ -10,7 +10,7 @@ namespace Pico.Server.Auth.Catalog;
 /// <param name="customer">A customer's claim.</param>
 /// <param name="resource">The PicoEndpoints' claim.</param>
 /// <param name="registered">The namespaces in the ID registry's entry.</param>
-internal readonly struct EndpointDeclaration(ClusterItem? item, CustomerClaim? customer, EndpointClaim resource, IReadOnlyList<string>? registered)
+internal readonly struct EndpointDeclaration(WorkloadClusterItem? item, CustomerClaim? customer, EndpointClaim resource, IReadOnlyList<string>? registered)
 {
     /// <summary>The kind of the claim that wins.</summary>
     public OwnerKind Owner { get; } = OwnershipRule.Rank(item, customer, resource, registered);
@@ -19,7 +19,7 @@ internal readonly struct EndpointDeclaration(ClusterItem? item, CustomerClaim? c
     public bool IsReserved => Owner is OwnerKind.WorkloadCluster or OwnerKind.Customer;
 
     /// <summary>The workload cluster's item, also if it is invalid; null if no cluster has the ID.</summary>
-    public ClusterItem? Item => item;
+    public WorkloadClusterItem? Item => item;
 
     /// <summary>The name of the customer that has the ID by a valid entry; otherwise null.</summary>
     public string? Customer => Owner == OwnerKind.Customer && customer is { Entry: not null } claim ? claim.Customer.Name : null;

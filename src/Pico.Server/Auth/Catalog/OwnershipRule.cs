@@ -31,7 +31,7 @@ internal static class OwnershipRule
     /// The operator's <c>EndpointIndex</c> has already ranked the PicoEndpoints and the registry's entry against each other. It leaves out those
     /// of pods if the ID is remote, or in a customer's <c>status.heldIds</c>. So a claim of pods that remains is older than the customer's.
     /// </remarks>
-    public static OwnerKind Rank(ClusterItem? item, CustomerClaim? customer, EndpointClaim resource, IReadOnlyList<string>? registered)
+    public static OwnerKind Rank(WorkloadClusterItem? item, CustomerClaim? customer, EndpointClaim resource, IReadOnlyList<string>? registered)
     {
         if (item is not null)
             return OwnerKind.WorkloadCluster;

@@ -116,7 +116,7 @@ internal sealed class RegistrationRule(AuthGates gates, UnclaimedPolicy unclaime
     }
 
     // Only the item's own cluster may learn what is wrong with it.
-    private static string? AuthorizeInOwnCluster(VerifiedToken token, ClusterItem item)
+    private static string? AuthorizeInOwnCluster(VerifiedToken token, WorkloadClusterItem item)
     {
         if (item.Entry is null)
             return $"{Code}: the item for {item.Id} in PicoWorkloadCluster {item.Cluster} is invalid; the server's operator must fix it";

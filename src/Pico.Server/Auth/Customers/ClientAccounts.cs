@@ -9,7 +9,8 @@ using Pico.Server.Auth.Issuers;
 namespace Pico.Server.Auth.Customers;
 
 /// <summary>
-/// Verifies the tokens of ServiceAccounts that are clients of the door or <c>forward</c>. Such a token counts as explicitly naming the endpoints of each record
+/// Verifies the tokens of ServiceAccounts that are clients of the client proxy or <c>forward</c>.
+/// Such a token counts as explicitly naming the endpoints of each record
 /// whose <c>clients</c> lists its account. Every check reads the current records, so changes also apply to connected clients.
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
@@ -28,7 +29,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Tok
         new(), "proxy.client-audience", time, logger, [IssuerOptions.OfThisCluster(settings.ClientAudience)], settings.Platform);
 
     /// <summary>True if the token in <paramref name="authorization"/> claims <c>proxy.client-audience</c>. Only this class may then verify it.</summary>
-    public bool Judges(string authorization) =>
+    public bool Handles(string authorization) =>
         Gate.Find(Encoding.UTF8.GetBytes(authorization)) is not null || Says(authorization, token => token.Audience.Contains(settings.ClientAudience));
 
     /// <summary>
@@ -40,7 +41,7 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Tok
             ? $"This ServiceAccount token is not accepted, because its audience is not '{settings.ClientAudience}'. Use a projected token with that audience."
             : null;
 
-    /// <summary>Verifies an <c>Authorization</c> value for which <see cref="Judges"/> is true.</summary>
+    /// <summary>Verifies an <c>Authorization</c> value for which <see cref="Handles"/> is true.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string authorization, CancellationToken cancellationToken)
     {
         var result = Gate.Find(Encoding.UTF8.GetBytes(authorization)) is { } known

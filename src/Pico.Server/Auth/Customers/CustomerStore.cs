@@ -43,7 +43,7 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     }
 
     /// <inheritdoc/>
-    public event Action<IReadOnlyList<CustomerRecord>>? Recreating;
+    public event Action<IReadOnlyList<Customer>>? Recreating;
 
     /// <inheritdoc/>
     public event Action? Changed;
@@ -51,7 +51,7 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     /// <summary>Raised after <see cref="Changed"/>, for each endpoint ID whose entry, clients or closure changed.</summary>
     public event Action<string>? EndpointChanged;
 
-    /// <summary>Raised with a customer's name when its <see cref="CustomerRecord.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
+    /// <summary>Raised with a customer's name when its <see cref="Customer.HasUnknownIds"/> changes, which concerns IDs that no entry names.</summary>
     public event Action<string>? UnknownIdsChanged;
 
     /// <summary>The refusal for a secret or ServiceAccount token presented before the records have been read.</summary>
@@ -70,7 +70,7 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     public bool AwaitsList => IsEnabled && !IsKnown;
 
     /// <inheritdoc/>
-    public IReadOnlyCollection<CustomerRecord> All => _list.All;
+    public IReadOnlyCollection<Customer> All => _list.All;
 
     /// <inheritdoc/>
     public string Digest => _list.Digest;
@@ -89,14 +89,14 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
         _file?.Start();
         var stop = _stop.Token;
         if (_source is { } source)
-            ProcessLoop.Start("watching PicoCustomers", () => source.RunAsync(records => Apply(new(records)), stop), _time, stop);
+            ProcessLoop.Start("watching PicoCustomers", () => source.RunAsync(customers => Apply(new(customers)), stop), _time, stop);
     }
 
     /// <inheritdoc/>
-    public CustomerRecord? Find(string name) => _list.Find(name);
+    public Customer? Find(string name) => _list.Find(name);
 
     /// <inheritdoc/>
-    public IEnumerable<string> ProblemsOf(CustomerRecord record) => _list.ProblemsOf(record);
+    public IEnumerable<string> ProblemsOf(Customer customer) => _list.ProblemsOf(customer);
 
     /// <summary>Verifies an agent's credential that starts with <c>CustomerSecret.Prefix</c>. Returns its customer's token, or the refusal.</summary>
     public async ValueTask<TokenResult> VerifyAsync(string secret, CancellationToken cancellationToken)
@@ -107,11 +107,11 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
             return NotKnown;
 
         var hash = CustomerSecret.Hash(secret);
-        if (_file is not null && Judge(hash) is not null)
+        if (_file is not null && Authorize(hash) is not null)
             await _file.RefreshAsync(cancellationToken);
-        if (Judge(hash) is { } refusal)
+        if (Authorize(hash) is { } refusal)
             return refusal;
-        return _list.HoldersOf(hash) is [var record] ? TokenResult.Valid(TokenOf(record, hash)) : Unknown(hash);
+        return _list.HoldersOf(hash) is [var customer] ? TokenResult.Valid(TokenOf(customer, hash)) : Unknown(hash);
     }
 
     /// <summary>Why the secret of <paramref name="token"/> no longer admits its customer; null if it still does, or the token has no customer.</summary>
@@ -120,9 +120,9 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
         if (token.Customer.Length == 0)
             return null;
         var list = _list;
-        if (list.Find(token.Customer) is not { } record)
+        if (list.Find(token.Customer) is not { } customer)
             return TokenResult.Refused(TokenFailure.UnknownSecret, $"PicoCustomer {token.Customer} was deleted") with { Holder = token };
-        return Judge(list, record, token.Hash);
+        return Authorize(list, customer, token.Hash);
     }
 
     /// <inheritdoc/>
@@ -147,44 +147,44 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     }
 
     // The token's endpoints appear only in messages. Each registration is checked against the current record.
-    private static VerifiedToken TokenOf(CustomerRecord record, string hash) => new()
+    private static VerifiedToken TokenOf(Customer customer, string hash) => new()
     {
-        Customer = record.Name,
-        Subject = record.Name,
+        Customer = customer.Name,
+        Subject = customer.Name,
         Hash = hash,
         Fingerprint = CustomerSecret.Fingerprint(hash),
         Identity = $"secret:{hash}",
-        Endpoints = EndpointPatterns.TryParse([.. record.Endpoints.Select(e => e.Id)], out var ids, out _) ? ids : EndpointPatterns.None,
+        Endpoints = EndpointPatterns.TryParse([.. customer.Endpoints.Select(e => e.Id)], out var ids, out _) ? ids : EndpointPatterns.None,
     };
 
     private static TokenResult Unknown(string hash) => TokenResult.Refused(
         TokenFailure.UnknownSecret, $"the secret {CustomerSecret.Fingerprint(hash)} is not in any PicoCustomer; the server's operator must add its hash");
 
-    private TokenResult? Judge(string hash)
+    private TokenResult? Authorize(string hash)
     {
         var list = _list;
-        var record = list.HoldersOf(hash) is [var holder, ..] ? holder : _formerSecrets.Find(hash) is { } former ? list.Find(former.Customer) : null;
-        return record is null ? Unknown(hash) : Judge(list, record, hash);
+        var customer = list.HoldersOf(hash) is [var holder, ..] ? holder : _formerSecrets.Find(hash) is { } former ? list.Find(former.Customer) : null;
+        return customer is null ? Unknown(hash) : Authorize(list, customer, hash);
     }
 
-    private TokenResult? Judge(CustomerList list, CustomerRecord record, string hash)
+    private TokenResult? Authorize(CustomerList list, Customer customer, string hash)
     {
-        var credential = record.Credentials.FirstOrDefault(c => c.Sha256 == hash);
+        var credential = customer.Credentials.FirstOrDefault(c => c.Sha256 == hash);
         var secret = $"the secret {CustomerSecret.Fingerprint(hash)}";
         if (credential is null && _formerSecrets.Find(hash) is { DeletedAt: not null })
-            return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier PicoCustomer named {record.Name}; use the new invitation");
+            return Refuse(TokenFailure.UnknownSecret, $"{secret} belongs to an earlier PicoCustomer named {customer.Name}; use the new invitation");
         if (credential is null)
-            return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from PicoCustomer {record.Name}");
+            return Refuse(TokenFailure.UnknownSecret, $"{secret} was removed from PicoCustomer {customer.Name}");
         // The agent may belong to either customer, so the refusal names neither.
         if (list.HoldersOf(hash).Count > 1)
             return TokenResult.Refused(TokenFailure.UnknownSecret, $"{secret} appears in two PicoCustomers, so it is rejected for both");
-        if (record.IsSuspended)
-            return Refuse(TokenFailure.Suspended, Suspension.Explain(record.Name));
+        if (customer.IsSuspended)
+            return Refuse(TokenFailure.Suspended, Suspension.Explain(customer.Name));
         return credential.Expires <= _time.GetUtcNow()
-            ? Refuse(TokenFailure.Expired, $"{secret} of customer {record.Name} expired at {credential.Expires:u}")
+            ? Refuse(TokenFailure.Expired, $"{secret} of customer {customer.Name} expired at {credential.Expires:u}")
             : null;
 
-        TokenResult Refuse(TokenFailure failure, string reason) => TokenResult.Refused(failure, reason) with { Holder = TokenOf(record, hash) };
+        TokenResult Refuse(TokenFailure failure, string reason) => TokenResult.Refused(failure, reason) with { Holder = TokenOf(customer, hash) };
     }
 
     private string? ApplyFile(IReadOnlyList<YamlDocument> documents)
@@ -201,10 +201,10 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     private void Apply(CustomerList after)
     {
         var before = _list;
-        var changed = before.All.Where(record => !record.Equals(after.Find(record.Name)))
-            .Concat(after.All.Where(record => !record.Equals(before.Find(record.Name))))
+        var changed = before.All.Where(customer => !customer.Equals(after.Find(customer.Name)))
+            .Concat(after.All.Where(customer => !customer.Equals(before.Find(customer.Name))))
             .ToArray();
-        if (_formerSecrets.FindNamesakes(changed.Where(record => before.Find(record.Name) is null)) is [_, ..] namesakes)
+        if (_formerSecrets.FindNamesakes(changed.Where(customer => before.Find(customer.Name) is null)) is [_, ..] namesakes)
             Recreating?.Invoke(namesakes);
         _formerSecrets.Record(changed, after, _time.GetUtcNow());
         _list = after;
@@ -218,16 +218,16 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
         if (_file is not null && after.All.Count == 0)
             LogAdmitsNobody(_logger, CustomerWarnings.NoRecord);
         var now = _time.GetUtcNow();
-        foreach (var record in _file is null ? [] : changed.Where(record => ReferenceEquals(record, after.Find(record.Name))))
+        foreach (var customer in _file is null ? [] : changed.Where(customer => ReferenceEquals(customer, after.Find(customer.Name))))
         {
-            foreach (var endpoint in record.Endpoints.Where(endpoint => endpoint.HasFrom))
+            foreach (var endpoint in customer.Endpoints.Where(endpoint => endpoint.HasFrom))
                 LogFromIgnored(_logger, endpoint.Id);
-            WarnIfExpired(record, now);
+            WarnIfExpired(customer, now);
         }
 
         AwaitExpiries(after, now);
         RaiseChanged();
-        foreach (var id in changed.SelectMany(record => record.Endpoints.Select(endpoint => endpoint.Id).Concat(record.WrongIds)).Distinct())
+        foreach (var id in changed.SelectMany(customer => customer.Endpoints.Select(endpoint => endpoint.Id).Concat(customer.WrongIds)).Distinct())
         {
             var (former, present) = (before.FindClaim(id), after.FindClaim(id));
             var hasSameClients = (former?.Clients ?? []).SequenceEqual(present?.Clients ?? []);
@@ -235,7 +235,7 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
                 EndpointChanged?.Invoke(id);
         }
 
-        foreach (var name in changed.Where(record => record.HasUnknownIds).Select(record => record.Name).Distinct())
+        foreach (var name in changed.Where(customer => customer.HasUnknownIds).Select(customer => customer.Name).Distinct())
             UnknownIdsChanged?.Invoke(name);
     }
 
@@ -255,15 +255,15 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
         }
     }
 
-    private void WarnIfExpired(CustomerRecord record, DateTimeOffset now)
+    private void WarnIfExpired(Customer customer, DateTimeOffset now)
     {
-        if (CustomerWarnings.OfExpiry(record, now) is { } warning)
+        if (CustomerWarnings.OfExpiry(customer, now) is { } warning)
             LogAdmitsNobody(_logger, warning);
     }
 
     private void AwaitExpiries(CustomerList list, DateTimeOffset now)
     {
-        var ends = list.All.SelectMany(record => record.Credentials).Select(credential => credential.Expires).OfType<DateTimeOffset>();
+        var ends = list.All.SelectMany(customer => customer.Credentials).Select(credential => credential.Expires).OfType<DateTimeOffset>();
         DateTimeOffset[] coming = [.. ends.Where(end => end > now).Distinct().Order()];
         lock (_lock)
         {
@@ -283,8 +283,8 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
         {
             await WallClock.WaitUntilAsync(end, _time, cancellationToken);
             RaiseChanged();
-            foreach (var record in _file is null ? [] : list.All.Where(record => CustomerWarnings.EndOf(record) == end))
-                WarnIfExpired(record, end);
+            foreach (var customer in _file is null ? [] : list.All.Where(customer => CustomerWarnings.EndOf(customer) == end))
+                WarnIfExpired(customer, end);
         }
     }
 

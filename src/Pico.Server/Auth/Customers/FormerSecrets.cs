@@ -24,12 +24,12 @@ internal sealed class FormerSecrets
     public FormerHolder? Find(string hash) => _holders.GetValueOrDefault(hash);
 
     /// <summary>Returns the <paramref name="added"/> records that reuse a deleted record's name.</summary>
-    public List<CustomerRecord> FindNamesakes(IEnumerable<CustomerRecord> added) =>
-        [.. added.IntersectBy(_holders.Values.Select(static holder => holder.Customer), static record => record.Name)];
+    public List<Customer> FindNamesakes(IEnumerable<Customer> added) =>
+        [.. added.IntersectBy(_holders.Values.Select(static holder => holder.Customer), static customer => customer.Name)];
 
     /// <summary>Remembers the secrets of the <paramref name="changed"/> records that <paramref name="after"/> no longer has.</summary>
-    public void Record(IEnumerable<CustomerRecord> changed, CustomerList after, DateTimeOffset now) => _holders = changed
-        .SelectMany(record => KeysOf(record, after), (record, key) => (Hash: key, Holder: new FormerHolder(record.Name, DeletedAt: null)))
+    public void Record(IEnumerable<Customer> changed, CustomerList after, DateTimeOffset now) => _holders = changed
+        .SelectMany(customer => KeysOf(customer, after), (customer, key) => (Hash: key, Holder: new FormerHolder(customer.Name, DeletedAt: null)))
         .Concat(_holders.Where(known => !IsExpired(known.Value, now)).Select(static known => (Hash: known.Key, Holder: known.Value)))
         .Where(former => after.HoldersOf(former.Hash).Count == 0)
         .DistinctBy(static former => former.Hash)
@@ -37,8 +37,8 @@ internal sealed class FormerSecrets
         .ToDictionary(static former => former.Hash, former => MarkIfDeleted(former.Holder, after, now), StringComparer.Ordinal);
 
     // A deleted record's name is a key too, so FindNamesakes works without a secret. Names are shorter than hashes, so they cannot collide.
-    private static IEnumerable<string> KeysOf(CustomerRecord record, CustomerList after) =>
-        record.Credentials.Select(static credential => credential.Sha256).Concat(after.Find(record.Name) is null ? [record.Name] : []);
+    private static IEnumerable<string> KeysOf(Customer customer, CustomerList after) =>
+        customer.Credentials.Select(static credential => credential.Sha256).Concat(after.Find(customer.Name) is null ? [customer.Name] : []);
 
     private static bool IsExpired(FormerHolder holder, DateTimeOffset now) => now - holder.DeletedAt > DeletedRetention;
 

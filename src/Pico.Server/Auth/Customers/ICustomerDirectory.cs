@@ -6,7 +6,7 @@ namespace Pico.Server.Auth.Customers;
 internal interface ICustomerDirectory
 {
     /// <summary>Raised just before new customers that reuse the names of deleted ones take effect.</summary>
-    event Action<IReadOnlyList<CustomerRecord>>? Recreating;
+    event Action<IReadOnlyList<Customer>>? Recreating;
 
     /// <summary>Raised after the customers have changed, or a credential has expired.</summary>
     event Action? Changed;
@@ -21,13 +21,13 @@ internal interface ICustomerDirectory
     string Digest { get; }
 
     /// <inheritdoc cref="CustomerList.All"/>
-    IReadOnlyCollection<CustomerRecord> All { get; }
+    IReadOnlyCollection<Customer> All { get; }
 
     /// <inheritdoc cref="CustomerList.Find"/>
-    CustomerRecord? Find(string name);
+    Customer? Find(string name);
 
     /// <inheritdoc cref="CustomerList.ProblemsOf"/>
-    IEnumerable<string> ProblemsOf(CustomerRecord record);
+    IEnumerable<string> ProblemsOf(Customer customer);
 
     /// <summary>When <paramref name="token"/> expires; null: never. A customer's resource can change that while the tunnel is open.</summary>
     DateTimeOffset? ExpiryOf(VerifiedToken token);

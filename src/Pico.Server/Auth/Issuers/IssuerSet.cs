@@ -30,7 +30,7 @@ internal sealed class IssuerSet : IAsyncDisposable
 
         _issuers = [.. issuers];
         _time = time;
-        var port = new ClusterPort(AsksForTokens: options.IsEnabled || named.Count > 0, _issuers, options.ClockSkew, clientAudience);
+        var port = new WorkloadClusterPort(AsksForTokens: options.IsEnabled || named.Count > 0, _issuers, options.ClockSkew, clientAudience);
         Clusters = new(options.WorkloadClusterSource, port, time, logger); // 3
         // Such a rule leaves its namespace to the rule for "*".
         foreach (var issuer in named)
@@ -117,7 +117,7 @@ internal sealed class IssuerSet : IAsyncDisposable
     {
         if (!TokenVerifier.TryParse(token, out var parsed, out var malformed))
             return malformed;
-        var awaitsResources = !Clusters.IsKnown && ClusterIndex.CouldAccept(parsed); // read first, since the list may arrive meanwhile
+        var awaitsResources = !Clusters.IsKnown && WorkloadClusterIndex.CouldAccept(parsed); // read first, since the list may arrive meanwhile
         var tried = (KeysVersion, Clusters.Snapshot);
         var result = await TryVerifyAsync(parsed);
         if (result.IsValid)
@@ -182,7 +182,7 @@ internal sealed class IssuerSet : IAsyncDisposable
             failure = failure is { } other ? MoreTelling(other, result) : result;
         }
 
-        if (!Clusters.MayHaveResources || !ClusterIndex.CouldAccept(token))
+        if (!Clusters.MayHaveResources || !WorkloadClusterIndex.CouldAccept(token))
             return failure!.Value;
         var ofResources = await Clusters.Snapshot.Index.VerifyAsync(token);
         return ofResources.IsValid ? ofResources : MoreTelling(failure!.Value, ofResources);
@@ -190,7 +190,7 @@ internal sealed class IssuerSet : IAsyncDisposable
 
     private IEnumerable<TokenKeys> FindKeysToRefresh(JsonWebToken token, TokenResult refusal)
     {
-        var concernsResources = Clusters.MayHaveResources && ClusterIndex.CouldAccept(token);
+        var concernsResources = Clusters.MayHaveResources && WorkloadClusterIndex.CouldAccept(token);
         // Any resource's URL can publish another issuer's new key. That must not keep the key's owner from fetching it.
         var mayBeAnothers = concernsResources && refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
         if (!refusal.IsKeyMissing && !mayBeAnothers)

@@ -13,7 +13,7 @@ internal sealed class KeyRivals
     private readonly ILookup<string, Holder> _byKey;
 
     /// <summary>Takes the issuers in the options and the resources, each in their order of precedence.</summary>
-    public KeyRivals(IEnumerable<ConfiguredIssuer> configured, IReadOnlyList<ClusterTerms> resources)
+    public KeyRivals(IEnumerable<ConfiguredIssuer> configured, IReadOnlyList<WorkloadClusterTerms> resources)
     {
         var suspended = resources.Where(static terms => terms.Resource.Spec.IsSuspended).Select(static terms => terms.Resource.Name).ToHashSet();
         Holder[] ranked =
@@ -45,7 +45,8 @@ internal sealed class KeyRivals
         return FindOther(holder, holder.SharesPodsWith) is { } twin ? WorkloadClusterFinding.Of(HealthCause.KeyShared, ExplainAudiences(twin)) : null;
     }
 
-    private static Holder HolderOf(ClusterTerms terms) => new(terms.Issuer, terms.Issuer.Tokens, [.. (terms.Keys?.Current ?? []).Select(key => key.Thumbprint)])
+    private static Holder HolderOf(WorkloadClusterTerms terms) =>
+        new(terms.Issuer, terms.Issuer.Tokens, [.. (terms.Keys?.Current ?? []).Select(key => key.Thumbprint)])
     {
         IsSuspended = terms.Resource.Spec.IsSuspended,
         HasMistakes = terms.Problems.Count > 0,

@@ -15,27 +15,27 @@ namespace Pico.Server.Auth.WorkloadClusters;
 /// <code>
 ///   1 read the resources that have changed ─▶ 2 publish a snapshot ─▶ 3 have open tunnels and streams judged ─▶ 4 fetch new URLs
 /// </code>
-/// A token may be verified with an outdated snapshot, because its <see cref="ClusterGrant"/> is then checked against the current resource.
+/// A token may be verified with an outdated snapshot, because its <see cref="WorkloadClusterGrant"/> is then checked against the current resource.
 /// </summary>
 internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, IAsyncDisposable
 {
     private readonly IWorkloadClusterSource? _source;
-    private readonly ClusterPort _port;
+    private readonly WorkloadClusterPort _port;
     private readonly HashSet<string> _issuerNames;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _listed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<bool> _unreported = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-    private readonly Dictionary<(string Jwks, string Url), ClusterKeySet> _keySets = []; // only the source's thread uses it
+    private readonly Dictionary<(string Jwks, string Url), WorkloadClusterKeySet> _keySets = []; // only the source's thread uses it
     private readonly Lock _publishing = new();
     private volatile Dictionary<string, WorkloadCluster> _byName = new(StringComparer.OrdinalIgnoreCase); // replaced, never changed
-    private volatile ClusterSnapshot _snapshot; // written under _publishing
+    private volatile WorkloadClusterSnapshot _snapshot; // written under _publishing
     private volatile bool _hadKeys;
     private Task _following = Task.CompletedTask;
 
     /// <summary>Reads nothing yet. <paramref name="source"/> is null outside of Kubernetes, and at all ports but the agents'.</summary>
-    public WorkloadClusterStore(IWorkloadClusterSource? source, ClusterPort port, TimeProvider time, ILogger logger)
+    public WorkloadClusterStore(IWorkloadClusterSource? source, WorkloadClusterPort port, TimeProvider time, ILogger logger)
     {
         _source = source;
         _port = port;
@@ -77,7 +77,7 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
     public bool HadKeys => _hadKeys;
 
     /// <summary>The current state. Each change of a resource or of its keys replaces it.</summary>
-    public ClusterSnapshot Snapshot => _snapshot;
+    public WorkloadClusterSnapshot Snapshot => _snapshot;
 
     /// <inheritdoc/>
     public IReadOnlyList<WorkloadClusterSetup> All => _snapshot.Setups;
@@ -86,13 +86,13 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
     public IEnumerable<IssuerOptions> Resources => _snapshot.Ranked.Select(static entry => entry.Terms.Issuer);
 
     /// <summary>The items of all resources.</summary>
-    public IEnumerable<ClusterItem> Items => _snapshot.Ranked.SelectMany(static entry => entry.Terms.Items);
+    public IEnumerable<WorkloadClusterItem> Items => _snapshot.Ranked.SelectMany(static entry => entry.Terms.Items);
 
     /// <inheritdoc/>
     public WorkloadClusterSetup? Find(string name) => _snapshot.Find(name);
 
     /// <summary>The item that has <paramref name="endpointId"/>, in either case; null if there is none. Allocates nothing.</summary>
-    public ClusterItem? FindItem(ReadOnlySpan<char> endpointId)
+    public WorkloadClusterItem? FindItem(ReadOnlySpan<char> endpointId)
     {
         // An ID is CLUSTER-NAME, and only CLUSTER can contain hyphens.
         var hyphen = endpointId.LastIndexOf('-');
@@ -146,7 +146,7 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
 
     // A resource can suspend the issuer in the options whose name it has.
     private TokenResult? FindSuspension(string issuer) =>
-        _byName.GetValueOrDefault(issuer) is { Terms.Resource.Spec.IsSuspended: true } ? ClusterGrant.Suspended(issuer) : null;
+        _byName.GetValueOrDefault(issuer) is { Terms.Resource.Spec.IsSuspended: true } ? WorkloadClusterGrant.Suspended(issuer) : null;
 
     private void Apply(IReadOnlyCollection<WorkloadClusterResource> resources)
     {
@@ -188,31 +188,32 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
     private WorkloadClusterFinding? FindExclusion(WorkloadClusterResource resource, int older)
     {
         if (!_port.AsksForTokens)
-            return ClusterFindings.AuthenticationOff;
+            return WorkloadClusterFindings.AuthenticationOff;
         if (older >= WorkloadClusterResource.MaxCount)
-            return ClusterFindings.OverLimit;
-        return _issuerNames.Contains(resource.Name) ? ClusterFindings.NameInUse : null;
+            return WorkloadClusterFindings.OverLimit;
+        return _issuerNames.Contains(resource.Name) ? WorkloadClusterFindings.NameInUse : null;
     }
 
-    private (WorkloadCluster Cluster, ClusterTerms Terms) Read(WorkloadClusterResource resource, WorkloadClusterFinding? exclusion, List<TokenKeys> newUrls)
+    private (WorkloadCluster Cluster, WorkloadClusterTerms Terms) Read(
+        WorkloadClusterResource resource, WorkloadClusterFinding? exclusion, List<TokenKeys> newUrls)
     {
         var known = _byName.GetValueOrDefault(resource.Name) is { } namesake && namesake.Terms.Resource.Uid == resource.Uid ? namesake : null;
         if (known is not null && known.Terms.Resource == resource && known.Terms.Exclusion == exclusion)
             return (known, known.Terms);
         // A resource that waits for its name admits nobody, but its status tells whether its keys will work.
-        var needsKeys = exclusion is null || exclusion == ClusterFindings.NameInUse;
-        var terms = new ClusterTerms(resource, exclusion, needsKeys ? KeysOf(resource, newUrls) : null, _port, _time);
+        var needsKeys = exclusion is null || exclusion == WorkloadClusterFindings.NameInUse;
+        var terms = new WorkloadClusterTerms(resource, exclusion, needsKeys ? KeysOf(resource, newUrls) : null, _port, _time);
         return (known ?? new(terms), terms);
     }
 
-    private ClusterKeySet? KeysOf(WorkloadClusterResource resource, List<TokenKeys> newUrls)
+    private WorkloadClusterKeySet? KeysOf(WorkloadClusterResource resource, List<TokenKeys> newUrls)
     {
         var origin = (resource.Spec.Jwks, resource.Spec.JwksUrl);
         if (origin is ("", ""))
             return null;
         if (_keySets.TryGetValue(origin, out var known))
             return known;
-        var keys = _keySets[origin] = new ClusterKeySet(resource.Spec, _time);
+        var keys = _keySets[origin] = new WorkloadClusterKeySet(resource.Spec, _time);
         var name = resource.Name;
         keys.Source.Changed += () => OnKeysParsed(name, keys);
         if (keys.IsRemote)
@@ -228,7 +229,7 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
         return keys;
     }
 
-    private void OnKeysParsed(string name, ClusterKeySet keys)
+    private void OnKeysParsed(string name, WorkloadClusterKeySet keys)
     {
         LogParsed(_logger, keys.Current.Count, name);
         if (keys.Current.Count > 0)
@@ -238,13 +239,13 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
         RaiseForItems(_byName.Values.Select(static cluster => cluster.Terms).Where(terms => terms.Keys == keys));
     }
 
-    private void RaiseForItems(IEnumerable<ClusterTerms> changed)
+    private void RaiseForItems(IEnumerable<WorkloadClusterTerms> changed)
     {
         foreach (var item in changed.SelectMany(static terms => terms.Items))
             TryRun(() => EndpointChanged?.Invoke(item.Id));
     }
 
-    private void DropKeysExcept(HashSet<ClusterKeySet?> used)
+    private void DropKeysExcept(HashSet<WorkloadClusterKeySet?> used)
     {
         foreach (var (origin, keys) in _keySets.Where(entry => !used.Contains(entry.Value)).ToArray())
         {
@@ -262,7 +263,7 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
 
     private async Task ReportAsync()
     {
-        var reported = new ClusterSnapshot([], []);
+        var reported = new WorkloadClusterSnapshot([], []);
         await foreach (var _ in _unreported.Reader.ReadAllAsync())
         {
             var current = _snapshot;

@@ -35,10 +35,10 @@ internal sealed partial class RolloutGate(
     {
         _registration = registration;
         lifecycle.HasIssuerKeys = auth.HaveIssuerKeys;
-        lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Judge(self, hasJoined);
+        lifecycle.JudgeRollout = hasJoined => _isOpen ? null : Evaluate(self, hasJoined);
     }
 
-    private RolloutHold? Judge(GossipMember self, bool hasJoined)
+    private RolloutHold? Evaluate(GossipMember self, bool hasJoined)
     {
         lock (_lock)
         {

@@ -15,7 +15,7 @@ internal static class RolloutRule
     private const string Paused = "The rollout is paused: ";
     private const string Override = "To override this check, delete all old server pods.";
 
-    // Earlier servers admit agents without the record of endpoint IDs. Only this release fills the record while they run.
+    // Earlier servers admit agents without the registry of endpoint IDs. Only this release fills the record while they run.
     private static readonly Version OldestPeer = new(0, 16, 0);
 
     /// <summary>Returns why the server must stay unready beside a member that is too old, with or without Kubernetes; otherwise null.</summary>

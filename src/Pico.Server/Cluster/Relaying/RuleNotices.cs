@@ -25,8 +25,8 @@ internal sealed partial class RuleNotices
     /// <summary><see cref="TimeToJudge"/> is split into this many waits, so that a pause of this process uses up only one.</summary>
     private const int Rounds = 6;
 
-    private const int Judged = 200;
-    private const int CannotJudge = 501;
+    private const int Evaluated = 200;
+    private const int CannotEvaluate = 501;
 
     /// <summary>
     /// When a notice of changed rules is sent.
@@ -126,7 +126,7 @@ internal sealed partial class RuleNotices
         {
             foreach (var notice in Notices(rules).Select(static group => string.Concat(group.Select(LineOf))))
             {
-                if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Judged and var status })
+                if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Evaluated and var status })
                     throw new QuestionException(status, "not_judged", "It reads neither PicoCustomers nor PicoEndpoints: configure all servers the same way.");
             }
 
@@ -136,7 +136,7 @@ internal sealed partial class RuleNotices
         {
             if (isLast)
                 LogNotSent(_logger, nodeId, exception.Message);
-            return exception.Status == CannotJudge || exception.InnerException is StreamException { Error: StreamError.UnknownEndpoint };
+            return exception.Status == CannotEvaluate || exception.InnerException is StreamException { Error: StreamError.UnknownEndpoint };
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed partial class RuleNotices
                     streams.Review(nodeId, rule);
             }
 
-            return new(streams.IsEnabled ? Judged : CannotJudge, "{}"u8.ToArray());
+            return new(streams.IsEnabled ? Evaluated : CannotEvaluate, "{}"u8.ToArray());
         }
     }
 }

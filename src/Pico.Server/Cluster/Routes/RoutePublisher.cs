@@ -224,7 +224,7 @@ internal sealed partial class RoutePublisher
         byte recoveries = 0;
         foreach (var upstream in upstreams)
         {
-            traits &= upstream.Traits | upstream.LineTraits();
+            traits &= upstream.Traits | upstream.PathTraits();
             recoveries += (upstream as LocalUpstream)?.Recoveries ?? 0;
         }
 

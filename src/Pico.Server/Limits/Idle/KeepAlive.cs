@@ -49,7 +49,7 @@ internal sealed class KeepAlive(MemoryLedger ledger, TimeProvider time, Socket? 
             _close = close;
     }
 
-    /// <summary>Adds the cost of a floor that the connection holds while it is idle, or removes a negative one.</summary>
+    /// <summary>Adds the cost of a reservation that the connection holds while it is idle, or removes a negative one.</summary>
     public void AddCost(long cost)
     {
         lock (_lock)

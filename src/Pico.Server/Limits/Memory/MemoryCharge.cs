@@ -1,13 +1,13 @@
 namespace Pico.Server.Limits.Memory;
 
-/// <summary>A floor that a client has taken from the <see cref="MemoryLedger"/>, or none. Not to be copied: whoever has it releases it once.</summary>
+/// <summary>A reservation that a client has taken from the <see cref="MemoryLedger"/>, or none. Not to be copied: whoever has it releases it once.</summary>
 internal struct MemoryCharge(MemoryLedger ledger, long cost)
 {
     private MemoryLedger? _ledger = ledger;
     private Load? _endpoint;
     private long _ofEndpoint;
 
-    /// <summary>What it takes of the plan's floors.</summary>
+    /// <summary>What it takes of the plan's reservations.</summary>
     public readonly long Cost => _ledger is null ? 0 : cost;
 
     /// <summary>Counts it for an <paramref name="endpoint"/> until it is released, with the cost of the connection that it keeps busy.</summary>
@@ -17,7 +17,7 @@ internal struct MemoryCharge(MemoryLedger ledger, long cost)
         endpoint.AddMemory(_ofEndpoint);
     }
 
-    /// <summary>Gives the floor back. Again, or without one, it does nothing.</summary>
+    /// <summary>Gives the reservation back. Again, or without one, it does nothing.</summary>
     public void Release()
     {
         _ledger?.Return(cost);

@@ -23,7 +23,7 @@ internal sealed class ReceiveBufferPool(MemoryLedger ledger, IdleConnections idl
             {
                 BufferNeed.Transfer => ledger.RoomForBuffers,
                 BufferNeed.Request => forRequests,
-                _ => Math.Min(forRequests, ledger.Plan.ReceiveBuffers - ledger.HeldByBuffers), // it takes no floors
+                _ => Math.Min(forRequests, ledger.Plan.ReceiveBuffers - ledger.HeldByBuffers), // it takes no reservations
             };
             // Each step leaves as much as it takes, so that one transfer cannot shut out the next.
             var lent = (int)Math.Clamp(room / 2, 0, bytes);
@@ -37,7 +37,7 @@ internal sealed class ReceiveBufferPool(MemoryLedger ledger, IdleConnections idl
 
     private void MakeRoom(long wanted)
     {
-        // One step must not close all idle connections. Buffers get only half of the floors that become free.
+        // One step must not close all idle connections. Buffers get only half of the reservations that become free.
         var reachable = Math.Min(wanted, ledger.RoomForBuffersWithoutIdle / 2);
         if (reachable > 0)
             idle.CloseWhile(() => ledger.RoomForBuffers + (ledger.HeldByClosing / 2) < reachable, most: 2 * (reachable - ledger.RoomForBuffers));

@@ -10,7 +10,7 @@ namespace Pico.Server.Limits.Memory;
 /// </summary>
 internal sealed class TransportMemory : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
-    /// <summary>The most that a stream's floor lets it copy into a pipe at once.</summary>
+    /// <summary>The most that a stream's reservation lets it copy into a pipe at once.</summary>
     private const int LeastPiece = 16 * 1024;
 
     private static readonly long Budget = MemoryPlan.OfProcess.Blocks;

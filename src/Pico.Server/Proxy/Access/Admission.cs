@@ -47,7 +47,7 @@ internal static class Admission
     /// <summary>Decides whether the client is admitted, and which endpoint's metrics count it. That endpoint may be <paramref name="offline"/>.</summary>
     public static AdmissionVerdict Decide(in AdmissionFacts facts, OfflineEndpoints offline)
     {
-        // Even an endpoint that is exempt from tokens needs a token at the door. A plain proxy request with a bad login is challenged again.
+        // Even an endpoint that is exempt from tokens needs a token at the client proxy. A plain proxy request with a bad login is challenged again.
         if (facts.Pass is { } pass && !facts.Token.IsValid)
         {
             var problem = pass.IsPlainRequest ? ProblemCase.RefusesLogin : ProblemCase.Usual;

@@ -45,12 +45,12 @@ internal ref struct AdmissionFacts
     public bool IsAtOwnPort { get; set; }
 
     /// <summary>
-    /// The verified login of a request through the door or <c>forward</c>; otherwise null. It supplies <see cref="Name"/> and <see cref="Token"/>.
+    /// The verified login of a request through the client proxy or <c>forward</c>; otherwise null. It supplies <see cref="Name"/> and <see cref="Token"/>.
     /// </summary>
-    public DoorPass? Pass { get; set; }
+    public ClientProxyPass? Pass { get; set; }
 
     /// <summary>
-    /// The client seems to use the port as a proxy. It sent an absolute URL by HTTP/1.1, without Pico's headers, to a door that checks tokens.
+    /// The client seems to use the port as a proxy. It sent an absolute URL by HTTP/1.1, without Pico's headers, to a client proxy that checks tokens.
     /// git, Java, .NET and browsers send their login only after a 407.
     /// </summary>
     public bool MayAskForLogin { get; set; }

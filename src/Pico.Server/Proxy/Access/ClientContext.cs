@@ -18,8 +18,8 @@ internal readonly record struct ClientContext(IPAddress? Peer, ConnectionClient?
     /// <summary>The dedicated port at which it has come in; null for any other.</summary>
     public PortOptions? Port { get; init; }
 
-    /// <summary>The login with which it has passed the door or <c>forward</c>; null if it has not.</summary>
-    public DoorPass? Pass { get; init; }
+    /// <summary>The login with which it has passed the client proxy or <c>forward</c>; null if it has not.</summary>
+    public ClientProxyPass? Pass { get; init; }
 
     /// <summary>The host through which a forwarder has come; null for other clients.</summary>
     public ForwardHost? Host { get; init; }
@@ -33,14 +33,16 @@ internal readonly record struct ClientContext(IPAddress? Peer, ConnectionClient?
     /// <summary>The endpoint that all of its requests go to; null if each names its own.</summary>
     public string? EndpointId => Pass?.EndpointId ?? Port?.EndpointId;
 
-    /// <summary>The origin of every request inside the door or <c>forward</c>, whose headers speak only to the service. Null for other connections.</summary>
+    /// <summary>
+    /// The origin of every request inside the client proxy or <c>forward</c>, whose headers speak only to the service. Null for other connections.
+    /// </summary>
     public ClientOrigin? InnerOrigin => Pass is { IsPlainRequest: false } ? new(Peer, Pass.Named) : null;
 
     /// <summary>Reads the <paramref name="features"/> of a connection, or of a request on it.</summary>
     public static ClientContext Of(IFeatureCollection features, IPAddress? peer) => new(peer, features.Get<ConnectionClient>())
     {
         Port = features.Get<PortOptions>(),
-        Pass = features.Get<DoorPass>(),
+        Pass = features.Get<ClientProxyPass>(),
         HasCertificate = features.Get<ITlsConnectionFeature>()?.ClientCertificate is not null,
     };
 }

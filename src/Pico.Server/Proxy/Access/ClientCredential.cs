@@ -20,7 +20,7 @@ internal ref struct ClientCredential
     /// <summary>The header that is for Pico alone, so that a service can have an <c>Authorization</c> of its own.</summary>
     public const string HeaderName = "x-pico-authorization";
 
-    /// <summary>How the names of Pico's own headers begin. A client that sends one does not mean to log in at the door.</summary>
+    /// <summary>How the names of Pico's own headers begin. A client that sends one does not mean to log in at the client proxy.</summary>
     public const string OwnPrefix = "x-pico-";
 
     private const string Basic = "Basic ";
@@ -42,8 +42,8 @@ internal ref struct ClientCredential
 
     private readonly bool IsBasic => _value.Length > Basic.Length && Ascii.EqualsIgnoreCase(_value[..Basic.Length], Basic);
 
-    /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the door, and not for another proxy.</summary>
-    public static bool IsDoorLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
+    /// <summary>True if this value of <c>Proxy-Authorization</c> is meant for the client proxy, and not for another proxy.</summary>
+    public static bool IsClientProxyLogin(string? value) => ProxyLogin.Parse(value) is { HoldsJwt: true };
 
     /// <summary>The credential in <paramref name="head"/>.</summary>
     public static ClientCredential Of(RequestHead head)

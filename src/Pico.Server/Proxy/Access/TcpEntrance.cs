@@ -7,7 +7,7 @@ internal enum TcpEntrance
     Forward,
 
     /// <summary>The proxy port, with SOCKS5 or HTTP CONNECT. The client's token names the endpoint without a wildcard.</summary>
-    Door,
+    ClientProxy,
 
     /// <summary>The TLS passthrough port.</summary>
     Passthrough,

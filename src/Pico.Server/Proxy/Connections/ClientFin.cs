@@ -159,21 +159,21 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
                 ReadArrivals(hasFin);
             if (hasFin)
                 _finAt ??= Now;
-            told = _isUnsent ? JudgeUnsent() : JudgeSent() ?? DropIfAbandoned();
+            told = _isUnsent ? EvaluateUnsent() : EvaluateSent() ?? DropIfAbandoned();
         }
 
         (told as TunnelStream)?.CompleteOutput();
         (told as Action)?.Invoke();
     }
 
-    private Action? JudgeUnsent()
+    private Action? EvaluateUnsent()
     {
         if (_finAt is null && _bytes != NotCounted)
             UpdateIn(PollInterval);
         return HasClientLeft ? drop : null; // 1
     }
 
-    private object? JudgeSent()
+    private object? EvaluateSent()
     {
         if (_service is not { } service || _finAt is null)
             return null;

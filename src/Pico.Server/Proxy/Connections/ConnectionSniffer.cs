@@ -20,7 +20,7 @@ namespace Pico.Server.Proxy.Connections;
 /// <code>
 ///   accepted ─1▶ peek ─2▶ HTTP/2 preface ──▶ in-memory HTTP/2 listener (Kestrel)
 ///                     ─3▶ TLS, or no HTTP ─▶ 400, closed
-///                     ─4▶ SOCKS, CONNECT ──▶ the door, if the port has it
+///                     ─4▶ SOCKS, CONNECT ──▶ the client proxy, if the port has it
 ///                     ─5▶ anything else ───▶ lean HTTP/1.1 ──not for it──▶ Kestrel's HTTP/1.1
 /// </code>
 /// On a port with TLS this stands behind it and sees what was decrypted.
@@ -28,16 +28,18 @@ namespace Pico.Server.Proxy.Connections;
 internal sealed partial class ConnectionSniffer(
     IHttp1Path http1, HandoverListener http2, TrustedNetworks trusted, DroppedHeaders dropped, ProxyOptions options, TimeProvider time, ILogger<ConnectionSniffer> logger)
 {
-    /// <summary>The connection middleware; <paramref name="next"/> is Kestrel's HTTP/1.1. Endpoints' own ports have no <paramref name="door"/>.</summary>
-    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, IDoor? door = null)
+    /// <summary>
+    /// The connection middleware; <paramref name="next"/> is Kestrel's HTTP/1.1. Endpoints' own ports have no <paramref name="clientProxy"/>.
+    /// </summary>
+    public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next, IClientProxy? clientProxy = null)
     {
         connection.Features.Set(Hop(connection));
         using var own = new ClientStreams();
         connection.Features.Set(own);
 
-        var kind = await PeekAsync(connection, door); // 1
+        var kind = await PeekAsync(connection, clientProxy); // 1
         connection.Features.Get<FirstBytesWatch>()?.Record(kind);
-        if (kind != FirstBytesKind.Door)
+        if (kind != FirstBytesKind.ClientProxy)
             connection.Features.Get<ConnectionWork>()?.NoteHttp();
         switch (kind)
         {
@@ -56,8 +58,8 @@ internal sealed partial class ConnectionSniffer(
                 else
                     await RefuseAsync(connection);
                 break;
-            case FirstBytesKind.Door: // 4
-                await door!.ServeAsync(connection);
+            case FirstBytesKind.ClientProxy: // 4
+                await clientProxy!.ServeAsync(connection);
                 break;
             case FirstBytesKind.Http1: // 5
                 if (!await http1.ServeAsync(connection))
@@ -65,7 +67,7 @@ internal sealed partial class ConnectionSniffer(
                     var tail = new ClientTail(connection, options.IdleTimeout, time);
                     connection.Features.Set(tail);
                     await using var halfOpen = new HalfOpenConnection(connection, time);
-                    if (door is { IsOpen: true })
+                    if (clientProxy is { IsOpen: true })
                         TakeWsTargets(halfOpen);
                     connection.Features.Get<ConnectionWork>()?.AwaitRequests(halfOpen);
                     await next(halfOpen);
@@ -103,7 +105,7 @@ internal sealed partial class ConnectionSniffer(
             await output.CompleteAsync();
     }
 
-    private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection, IDoor? door)
+    private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection, IClientProxy? clientProxy)
     {
         if (connection.Features.Get<ITlsApplicationProtocolFeature>()?.ApplicationProtocol.Span.SequenceEqual("h2"u8) == true)
             return FirstBytesKind.Http2;
@@ -114,7 +116,7 @@ internal sealed partial class ConnectionSniffer(
             connection.Transport.Input,
             start =>
             {
-                kind = FirstBytes.Decide(start, door);
+                kind = FirstBytes.Decide(start, clientProxy);
                 hasProxyHeader = kind == FirstBytesKind.Http1 && FirstBytes.AreProxyHeader(start);
                 return kind == FirstBytesKind.Undecided ? -1 : 0;
             },
@@ -134,8 +136,8 @@ internal sealed partial class ConnectionSniffer(
     private ForwardedHop Hop(ConnectionContext connection)
     {
         var peer = Address(connection);
-        // Inside the door, a client speaks plain HTTP and only for itself, whatever carries its connection.
-        if (connection.Features.Get<DoorPass>() is not null)
+        // Inside the client proxy, a client speaks plain HTTP and only for itself, whatever carries its connection.
+        if (connection.Features.Get<ClientProxyPass>() is not null)
             return new ForwardedHop(peer, secure: false, trusted: false);
         var sender = connection.Features.Get<ProxySender>();
         var isSecure = sender is { IsClientSecure: true } || connection.Features.Get<ITlsConnectionFeature>() is not null;

@@ -17,8 +17,8 @@ internal enum FirstBytesKind
     /// <summary>A TLS handshake on a port without TLS.</summary>
     Tls,
 
-    /// <summary>SOCKS or HTTP CONNECT, on the port that has the door.</summary>
-    Door,
+    /// <summary>SOCKS or HTTP CONNECT, on the port that has the client proxy.</summary>
+    ClientProxy,
 
     /// <summary>Bytes that cannot begin an HTTP request, such as those of a database's client.</summary>
     NotHttp,
@@ -43,8 +43,8 @@ internal static class FirstBytes
         return first.StartsWith(ProxyHeaderV2.Signature) || first.StartsWith("PROXY TCP4 "u8) || first.StartsWith("PROXY TCP6 "u8) || first.StartsWith("PROXY UNKNOWN"u8);
     }
 
-    /// <summary>Decides, with as few bytes as possible. <paramref name="door"/> is the port's, if it has one.</summary>
-    public static FirstBytesKind Decide(in ReadOnlySequence<byte> start, IDoor? door = null)
+    /// <summary>Decides, with as few bytes as possible. <paramref name="clientProxy"/> is the port's, if it has one.</summary>
+    public static FirstBytesKind Decide(in ReadOnlySequence<byte> start, IClientProxy? clientProxy = null)
     {
         var length = (int)Math.Min(start.Length, Http2Preface.Length);
         Span<byte> first = stackalloc byte[length];
@@ -55,13 +55,13 @@ internal static class FirstBytes
         if (Http2Preface.StartsWith(first))
             return length == Http2Preface.Length ? FirstBytesKind.Http2 : FirstBytesKind.Undecided;
 
-        if (door is not null && Socks5.Begins(first[0]))
-            return FirstBytesKind.Door;
-        if (door is { IsOpen: true })
+        if (clientProxy is not null && Socks5.Begins(first[0]))
+            return FirstBytesKind.ClientProxy;
+        if (clientProxy is { IsOpen: true })
         {
             var line = first.TrimStart("\r\n"u8); // RFC 9112 2.2
             if (line.StartsWith(HttpConnect.Method))
-                return FirstBytesKind.Door;
+                return FirstBytesKind.ClientProxy;
             if (HttpConnect.Method.StartsWith(line) && length < Http2Preface.Length)
                 return FirstBytesKind.Undecided;
         }

@@ -11,8 +11,8 @@ internal sealed class HandoverEndPoint(string name) : EndPoint
     /// <summary>For the ports that lead to one endpoint.</summary>
     public static HandoverEndPoint Ports { get; } = new("in-memory-ports");
 
-    /// <summary>For the connections that lead through the door or <c>forward</c> to an HTTP endpoint.</summary>
-    public static HandoverEndPoint Door { get; } = new("in-memory-door");
+    /// <summary>For the connections that lead through the client proxy or <c>forward</c> to an HTTP endpoint.</summary>
+    public static HandoverEndPoint ClientProxy { get; } = new("in-memory-door");
 
     /// <inheritdoc/>
     public override string ToString() => name;

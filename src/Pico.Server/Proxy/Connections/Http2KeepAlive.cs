@@ -9,7 +9,7 @@ using Pico.Server.Proxy.Sites;
 namespace Pico.Server.Proxy.Connections;
 
 /// <summary>
-/// Gives an HTTP/2 connection its floor, and ends it with GOAWAY when it has no streams, and either its memory is needed or its keep-alive time-out
+/// Gives an HTTP/2 connection its reservation, and ends it with GOAWAY when it has no streams, and either its memory is needed or its keep-alive time-out
 /// is over. Kestrel's own time-out does not suffice: each PING restarts it, also the answer to one of Kestrel's.
 /// </summary>
 internal sealed class Http2KeepAlive(MemoryShare memory, ProxyOptions options, TimeProvider time)
@@ -25,7 +25,7 @@ internal sealed class Http2KeepAlive(MemoryShare memory, ProxyOptions options, T
     /// <summary>Connection middleware, the first of the listener for HTTP/2.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
     {
-        if (!memory.TryTake(Floor.Http2, MemoryPriority.Connection, out var charge))
+        if (!memory.TryTake(Reservation.Http2, MemoryPriority.Connection, out var charge))
             return;
         var work = connection.Features.Get<ConnectionWork>();
         var keepAlive = work?.KeepAlive;

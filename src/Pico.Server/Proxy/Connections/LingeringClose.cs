@@ -10,7 +10,7 @@ namespace Pico.Server.Proxy.Connections;
 /// </summary>
 internal sealed class LingeringClose(TimeProvider time)
 {
-    /// <summary>These connections have no floor. Further ones close at once.</summary>
+    /// <summary>These connections have no reservation. Further ones close at once.</summary>
     private const int MaxConnections = 64;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);

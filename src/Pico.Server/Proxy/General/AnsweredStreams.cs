@@ -9,10 +9,10 @@ namespace Pico.Server.Proxy.General;
 
 /// <summary>
 /// Bounds the HTTP/2 streams that have their response, and that Kestrel keeps for seconds because their client has not ended them. Any thread.
-/// An admitted stream keeps a small floor for that time. Refused streams have their own part of the plan, beyond which a refusal waits.
+/// An admitted stream keeps a small reservation for that time. Refused streams have their own part of the plan, beyond which a refusal waits.
 /// Its stream then counts against its connection's limit, which slows the client down.
 /// </summary>
-/// <param name="ledger">Has the plan and the floors.</param>
+/// <param name="ledger">Has the plan and the reservations.</param>
 /// <param name="time">The clock.</param>
 internal sealed class AnsweredStreams(MemoryLedger ledger, TimeProvider time)
 {
@@ -21,7 +21,7 @@ internal sealed class AnsweredStreams(MemoryLedger ledger, TimeProvider time)
 
     /// <summary>It has one item for each place that is taken.</summary>
     private readonly Channel<bool> _taken =
-        Channel.CreateBounded<bool>((int)Math.Clamp(ledger.Plan.RefusedStreams / Floor.AnsweredStream.Heap, 1, int.MaxValue));
+        Channel.CreateBounded<bool>((int)Math.Clamp(ledger.Plan.RefusedStreams / Reservation.AnsweredStream.Heap, 1, int.MaxValue));
 
     /// <summary>Null unless the request of <paramref name="context"/> is an HTTP/2 request with a body.</summary>
     public static AnsweredStreams? Of(HttpContext context) =>
@@ -36,7 +36,7 @@ internal sealed class AnsweredStreams(MemoryLedger ledger, TimeProvider time)
     }
 
     /// <summary>Counts an admitted stream that its client has left open. If even that does not fit, the server admits no further ones.</summary>
-    public void KeepAdmitted() => BackgroundTask.Watch(HoldFloorAsync(), "counting an answered stream");
+    public void KeepAdmitted() => BackgroundTask.Watch(HoldReservationAsync(), "counting an answered stream");
 
     /// <summary>Connection middleware in front of Kestrel's HTTP/2.</summary>
     public Task OnConnectionAsync(ConnectionContext connection, ConnectionDelegate next)
@@ -45,9 +45,9 @@ internal sealed class AnsweredStreams(MemoryLedger ledger, TimeProvider time)
         return next(connection);
     }
 
-    private async Task HoldFloorAsync()
+    private async Task HoldReservationAsync()
     {
-        if (!ledger.TryTake(Floor.AnsweredStream, MemoryPriority.Connection, out var charge))
+        if (!ledger.TryTake(Reservation.AnsweredStream, MemoryPriority.Connection, out var charge))
             return;
         await Task.Delay(KeptFor, time);
         charge.Release();

@@ -31,9 +31,9 @@ internal static class KestrelIntake
         {
             if (RequestDoubts.Has(context, head))
                 request.Refuse(ProxyError.BadRequest);
-            else if (gate.IsDoorRequest(head, request.Context))
-                await DoorRequest.LogInAsync(context, head, request, gate.Access);
-            else if (isWs && gate.MayAskForLogin(head, request.Context)) // only the door takes that scheme
+            else if (gate.IsClientProxyRequest(head, request.Context))
+                await ClientProxyRequest.LogInAsync(context, head, request, gate.Access);
+            else if (isWs && gate.MayAskForLogin(head, request.Context)) // only the client proxy takes that scheme
                 request.Refuse(ProxyError.Unauthorized, ProblemCase.AsksForLogin);
             else if (isWs)
                 request.Refuse(ProxyError.BadRequest);

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Pico.Server.Proxy.General;
 
 /// <summary>
-/// A feature of a door connection that rewrites <c>GET ws://</c> to <c>GET http://</c>, because Kestrel refuses that scheme.
+/// A feature of a client proxy connection that rewrites <c>GET ws://</c> to <c>GET http://</c>, because Kestrel refuses that scheme.
 /// It rewrites only at a known request boundary. After a chunked body or an upgrade, boundaries are unknown until Kestrel has parsed another request.
 /// </summary>
 /// <param name="input">The connection's input, at the start of a request.</param>

@@ -60,8 +60,8 @@ internal class AdmittedRequest(ClientContext context, ForwardedHop hop)
     /// <summary>True if <c>Authorization</c> was for Pico, so that the service does not get it.</summary>
     public bool HidesAuthorization { get; set; }
 
-    /// <summary>True if <c>Proxy-Authorization</c> was for the door. Clients may repeat that login with every request.</summary>
-    public bool HidesDoorLogin { get; set; }
+    /// <summary>True if <c>Proxy-Authorization</c> was for the client proxy. Clients may repeat that login with every request.</summary>
+    public bool HidesClientProxyLogin { get; set; }
 
     /// <inheritdoc cref="LoopCount.NeedsMember"/>
     public bool NeedsLoopMember { get; set; }

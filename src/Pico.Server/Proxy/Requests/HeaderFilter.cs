@@ -49,7 +49,7 @@ internal readonly ref struct HeaderFilter(RequestHead head, AdmittedRequest requ
     {
         KnownHeader.Other => watch?.Replaces(name) == true,
         KnownHeader.Authorization => request.HidesAuthorization,
-        KnownHeader.ProxyAuthorization => request.HidesDoorLogin,
+        KnownHeader.ProxyAuthorization => request.HidesClientProxyLogin,
         _ => false,
     };
 }

@@ -78,26 +78,26 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         return facts;
     }
 
-    /// <summary>True for a plain request with a login for the door. Every HTTP/2 request counts as having an absolute URL.</summary>
-    public bool IsDoorRequest(RequestHead head, in ClientContext client)
+    /// <summary>True for a plain request with a login for the client proxy. Every HTTP/2 request counts as having an absolute URL.</summary>
+    public bool IsClientProxyRequest(RequestHead head, in ClientContext client)
     {
         var hasUrl = head.IsAbsolute || head.IsHttp2;
-        return hasUrl && access.HasDoor(client) && head.HasDoorLogin();
+        return hasUrl && access.HasClientProxy(client) && head.HasClientProxyLogin();
     }
 
     /// <inheritdoc cref="AdmissionFacts.MayAskForLogin"/>
     public bool MayAskForLogin(RequestHead head, in ClientContext client)
     {
         var isProxyRequest = head.IsAbsolute && head.IsHttp11 && !head.HasPicoField();
-        return isProxyRequest && access.IsEnabled && access.HasDoor(client);
+        return isProxyRequest && access.IsEnabled && access.HasClientProxy(client);
     }
 
     private static bool IsRoutedByHost(RequestHead head, in ClientContext client) => client.EndpointId is null && !head.Has(KnownHeader.PicoEndpoint);
 
     // Reading the clients that an untrusted sender names allocates. So they stay in doubt, unless a rule judges them now, or the request may last.
-    private static ClientOrigin OriginOf(RequestHead head, in ClientContext client, bool isJudged)
+    private static ClientOrigin OriginOf(RequestHead head, in ClientContext client, bool isEvaluated)
     {
-        var readsNamed = isJudged || head.IsLong || head.IsCopy;
+        var readsNamed = isEvaluated || head.IsLong || head.IsCopy;
         return client.InnerOrigin ?? ForwardedClient.OriginOf(head, client.Peer, client.Proxies, readsNamed);
     }
 
@@ -111,7 +111,7 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
             PortNeedsToken = client.Entrance switch
             {
                 null => client.Port?.Tokens ?? access.AsksClientsOf(name),
-                TcpEntrance.Forward or TcpEntrance.Door => access.AsksClientsOf(name),
+                TcpEntrance.Forward or TcpEntrance.ClientProxy => access.AsksClientsOf(name),
                 // These clients cannot send a token. With proxy.auth, their ports exist only if the operator has exempted them from tokens.
                 _ => false,
             },
@@ -145,13 +145,13 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
     {
         request.HidesAuthorization = false;
         if (facts.Pass is { } pass)
-            request.Token = access.Judge(pass);
+            request.Token = access.Authorize(pass);
         else if (request.Token.IsJudged || Admission.NeedsToken(facts))
         {
             var credential = ClientCredential.Of(head);
             request.HidesAuthorization = credential.IsInAuthorization;
             facts.HasOtherAuthorization = credential.IsOtherAuthorization;
-            if (!request.Token.IsJudged && !TryJudge(credential, request, ClientAccess.TakesBasic(facts.Endpoint, facts.Policy)))
+            if (!request.Token.IsJudged && !TryAuthorize(credential, request, ClientAccess.TakesBasic(facts.Endpoint, facts.Policy)))
                 return false;
         }
 
@@ -159,15 +159,15 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         return true;
     }
 
-    private bool TryJudge(ClientCredential credential, AdmittedRequest request, bool takesBasic)
+    private bool TryAuthorize(ClientCredential credential, AdmittedRequest request, bool takesBasic)
     {
         if (takesBasic)
             credential.TakePassword();
-        var isJudged = access.TryJudge(credential, out var token);
+        var isEvaluated = access.TryAuthorize(credential, out var token);
         request.Token = token;
-        if (!isJudged)
+        if (!isEvaluated)
             request.Credential = Encoding.Latin1.GetString(credential.Value);
-        return isJudged;
+        return isEvaluated;
     }
 
     private void ReportRefusal(RequestHead head, AdmittedRequest request, in AdmissionFacts facts, bool isObserved)
@@ -182,12 +182,12 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
     private void Prepare(RequestHead head, AdmittedRequest request, in LoopCount hops)
     {
         var client = request.Context;
-        // At the door, the endpoint's header is part of a plain request's login.
+        // At the client proxy, the endpoint's header is part of a plain request's login.
         var mayChoose = client.EndpointId is null || client.Pass is { IsPlainRequest: true };
         var hasOwnToken = client.Pass is null && request.Token.IsValid && head.Has(KnownHeader.PicoAuthorization);
         request.Vary = PicoVary.Of(mayChoose && head.Has(KnownHeader.PicoEndpoint), hasOwnToken);
         request.IsProtected = head.Method is HttpMethod.Get or HttpMethod.Head && Admission.IsProtected(request.Token, request.Policy);
-        request.HidesDoorLogin = client.Pass is not null && head.HasDoorLogin();
+        request.HidesClientProxyLogin = client.Pass is not null && head.HasClientProxyLogin();
         request.NeedsLoopMember = LoopCount.NeedsMember(hops.IsForwarded, request.Policy);
         var isCallerSent = head.IsLong || client.Pass is { IsPlainRequest: true }; // to the agent, with a stream of its own
         var proxies = isCallerSent ? client.Proxies : access.Limits.ProxiesToAsk(client.Connection);

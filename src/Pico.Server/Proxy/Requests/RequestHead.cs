@@ -149,12 +149,12 @@ internal sealed class RequestHead(HeaderList fields)
         return false;
     }
 
-    /// <summary>True if it has a login for the door.</summary>
-    public bool HasDoorLogin()
+    /// <summary>True if it has a login for the client proxy.</summary>
+    public bool HasClientProxyLogin()
     {
         foreach (ref readonly var field in FieldsIfAny(KnownHeader.ProxyAuthorization))
         {
-            if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.IsDoorLogin(Encoding.Latin1.GetString(field.Value(Bytes))))
+            if (field.Known == KnownHeader.ProxyAuthorization && ClientCredential.IsClientProxyLogin(Encoding.Latin1.GetString(field.Value(Bytes))))
                 return true;
         }
 
@@ -242,7 +242,7 @@ internal sealed class RequestHead(HeaderList fields)
             return HeadStatus.Malformed;
         }
 
-        return _status == HeadStatus.Complete ? Judge(head.Span) : _status;
+        return _status == HeadStatus.Complete ? Validate(head.Span) : _status;
     }
 
     /// <summary>Sets the method, the version, and where method and target stand in the bytes.</summary>
@@ -259,7 +259,7 @@ internal sealed class RequestHead(HeaderList fields)
     /// <summary>Lets go of the bytes. What was derived from them stays.</summary>
     public void Release() => _head = default;
 
-    private HeadStatus Judge(ReadOnlySpan<byte> head)
+    private HeadStatus Validate(ReadOnlySpan<byte> head)
     {
         // One space on either side of the target, nothing else (RFC 9112 3): Kestrel's parser is more lenient.
         var targetEnd = _targetStart + _targetLength;

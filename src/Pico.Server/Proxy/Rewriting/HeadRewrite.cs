@@ -16,7 +16,7 @@ namespace Pico.Server.Proxy.Rewriting;
 ///                    Origin, Referer   the endpoint's origin, if they name the client's address: a foreign site stays foreign
 ///                    Destination       the service's scheme and host, if it names the client's address (WebDAV)
 ///   to the client    Location          the client's scheme and host, if it names either address;
-///                                      http inside the door, where the agent adds the service's TLS
+///                                      http inside the client proxy, where the agent adds the service's TLS
 ///                    Refresh, Content-Location   the same, if the endpoint has a host (but see <see cref="ReadUntrustedHost"/>)
 ///                    Set-Cookie        no Domain, if that covers only the endpoint's host
 ///   both ways        the session's field (<see cref="ClientSession"/>)
@@ -50,7 +50,7 @@ internal sealed class HeadRewrite
     private bool _isHttps;
     private bool _isServicePlain;
     private bool _isHostPublic;
-    private DoorPass? _pass;
+    private ClientProxyPass? _pass;
 
     /// <summary>The request's session; null if its endpoint has none.</summary>
     public ClientSession? Session { get; private set; }
@@ -68,7 +68,7 @@ internal sealed class HeadRewrite
         {
             if (Host is not null)
                 return _isHostPublic ? OnlyLocation : FieldsWithHost;
-            return _isHttps || IsTlsAddedBehindDoor ? OnlyLocation : [];
+            return _isHttps || IsTlsAddedBehindClientProxy ? OnlyLocation : [];
         }
     }
 
@@ -79,17 +79,17 @@ internal sealed class HeadRewrite
     public string? NewCookie => Session?.NewCookie(_isHttps);
 
     // The client has to say http:// for what the service calls https://.
-    private bool IsTlsAddedBehindDoor => _pass is not null && !_isServicePlain && !_isHttps;
+    private bool IsTlsAddedBehindClientProxy => _pass is not null && !_isServicePlain && !_isHttps;
 
     private string Authority => Encoding.Latin1.GetString(_authority.WrittenSpan);
 
     /// <summary>False if nothing can change in such an exchange.</summary>
-    public static bool IsNeeded(EndpointUpstreams endpoint, EndpointPolicy policy, ForwardedHop hop, DoorPass? pass) =>
+    public static bool IsNeeded(EndpointUpstreams endpoint, EndpointPolicy policy, ForwardedHop hop, ClientProxyPass? pass) =>
         hop.IsSecure || hop.IsTrusted || policy is not { Host: null, Origin: null, Session: null, ForwardsOnlyAddress: false }
         || (pass is not null && !endpoint.IsPlain);
 
     /// <summary>Starts a request. <paramref name="facts"/> must hold its method, the headers of its URL, and the client if the policy needs it.</summary>
-    public void Begin(EndpointUpstreams endpoint, EndpointPolicy policy, in RequestFacts facts, bool isNextAction, DoorPass? pass)
+    public void Begin(EndpointUpstreams endpoint, EndpointPolicy policy, in RequestFacts facts, bool isNextAction, ClientProxyPass? pass)
     {
         (_policy, _pass) = (policy, pass);
         _isServicePlain = endpoint.IsPlain;
@@ -184,7 +184,7 @@ internal sealed class HeadRewrite
         if (authority.Length == 0 || AbsoluteUrl.Parse(value) is not { } url)
             return value;
         // A service names its own port, which the node does not know. For a client of forward, another port of localhost is another program.
-        if (IsTlsAddedBehindDoor && url.IsHttps && (_pass!.IsOfForward ? url.IsAt(authority) : url.IsAtHostOf(authority)))
+        if (IsTlsAddedBehindClientProxy && url.IsHttps && (_pass!.IsOfForward ? url.IsAt(authority) : url.IsAtHostOf(authority)))
             return new AbsoluteUrl(false, authority, url.Rest).ToString();
         // Any other redirect to https is the service's will, and stays.
         return url.IsAt(authority) ? (_isHttps && !url.IsHttps ? new AbsoluteUrl(true, authority, url.Rest).ToString() : value)

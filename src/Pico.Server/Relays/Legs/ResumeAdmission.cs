@@ -69,13 +69,13 @@ internal sealed class ResumeAdmission(
             failures.Record(ticket.Agent);
             Refuse(stream, ticket, EndCauses.ToStreamError(withdrawal.Cause), withdrawal.Reason);
             RecordWithdrawal(id, caller, withdrawal.Cause);
-            await TellAgentAsync(id, asking, client, withdrawal.Cause);
+            await NotifyAgentAsync(id, asking, client, withdrawal.Cause);
             return null;
         }
 
         // The forwarder tries another server. A reset only ends its session, which frees memory.
         routes.TryRoute(id, out var endpoint);
-        if (!access.Sites.TryAdmitResume(endpoint, out var floor) && !ticket.IsReset)
+        if (!access.Sites.TryAdmitResume(endpoint, out var reservation) && !ticket.IsReset)
         {
             Refuse(stream, ticket, StreamError.TooManyStreams);
             return null;
@@ -84,7 +84,7 @@ internal sealed class ResumeAdmission(
         var (connected, refusal) = await connector.TryAsync(stream, id, asking, client, others); // 2
         if (!connected.IsConnected)
         {
-            floor.Release();
+            reservation.Release();
             failures.Record(ticket.Agent);
             Refuse(stream, ticket, refusal);
             if (EndCauses.Of(refusal) is not EndCause.None and var cause)
@@ -92,7 +92,7 @@ internal sealed class ResumeAdmission(
             return null;
         }
 
-        return CountIn(id, caller, connected, floor) with { IdleTimeout = note.IdleTimeout, Client = client, FirstToken = note.Token }; // 3
+        return CountIn(id, caller, connected, reservation) with { IdleTimeout = note.IdleTimeout, Client = client, FirstToken = note.Token }; // 3
     }
 
     /// <summary>Counts the sessions that <paramref name="caller"/> has lost for good, if it may use their endpoint.</summary>
@@ -145,7 +145,7 @@ internal sealed class ResumeAdmission(
         Withdrawal? Find(VerifiedToken? token) => token is null ? null : access.Streams.FindWithdrawal(token);
     }
 
-    private async Task TellAgentAsync(string endpointId, StreamClient asking, AdmittedClient client, EndCause cause)
+    private async Task NotifyAgentAsync(string endpointId, StreamClient asking, AdmittedClient client, EndCause cause)
     {
         if (await connector.ConnectAsync(endpointId, asking, client, others, CancellationToken.None) is not { Connected: { IsConnected: true } connected })
             return;
@@ -181,11 +181,11 @@ internal sealed class ResumeAdmission(
         watch?.End(endpointId, status: 0, ProxyError.EndpointNotPermitted);
     }
 
-    private RelayedStream CountIn(string endpointId, TcpCaller caller, ConnectResult connected, MemoryCharge floor)
+    private RelayedStream CountIn(string endpointId, TcpCaller caller, ConnectResult connected, MemoryCharge reservation)
     {
         routes.TryRoute(endpointId, out var endpoint);
         var permit = access.Limits.CountIn(endpoint, caller.Connection, caller.Address, ClientAccess.LimitOf(caller.Token));
-        permit.Occupy(use: null, endpointId, floor);
+        permit.Occupy(use: null, endpointId, reservation);
         connected.Stream!.Traffic = observer.Metrics.TrafficOf(endpointId);
         var watch = caller.Observe(observer);
         watch?.BeginConnectionSpan(endpointId, "tcp " + endpointId, caller.Address);

@@ -38,10 +38,10 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, TimeProvi
     public IReadOnlyList<UnknownEndpointRefusals> UnknownEndpoints =>
         [.. _unknown.All.Select(refusals => refusals.Without(id => Find(id) is not null)).Where(static refusals => refusals.Endpoints.Count > 0)];
 
-    /// <summary>Removes from the status what happened to the endpoints of <paramref name="records"/> before those records existed.</summary>
-    public void Forget(IReadOnlyList<CustomerRecord> records)
+    /// <summary>Removes from the status what happened to the endpoints of <paramref name="customers"/> before those records existed.</summary>
+    public void Forget(IReadOnlyList<Customer> customers)
     {
-        var ids = routes.Catalog.FindIdsLeftTo(records).ToHashSet();
+        var ids = routes.Catalog.FindIdsLeftTo(customers).ToHashSet();
         _refusals.Forget(ids);
         _cuts.Forget(ids);
         _notHttp.Forget(ids);

@@ -7,7 +7,7 @@ using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections;
 using Pico.Server.Tls;
 using Pico.Server.Tunnels;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Relaying;
 using Pico.Tunnel.Streams;
 using Pico.Tunnel.Tls;
@@ -25,22 +25,22 @@ internal static class ForwardTransport
     public static WebSocketTransport Create(HttpContext context, Stream upgraded, TimeProvider time)
     {
         var address = TunnelUpgrade.AddressOf(context);
-        if (FindOwnConnection(context) is not { } connection || TryOpenLine(connection) is not { } line)
+        if (FindOwnConnection(context) is not { } connection || TryOpenPath(connection) is not { } path)
             return new(upgraded, isClient: false, address, context.Abort);
 
         // Direct writes cannot overtake the upgrade response, because the node writes only after the client's HELLO.
-        line.Tune(CongestionControl.OfSystem, time);
+        path.Tune(CongestionControl.OfSystem, time);
         var records = connection.Features.Get<RecordWriter>();
-        records?.Redirect(RecordWriter.WriterOf(line));
-        var stream = records is null ? new PlainStream(connection.Transport.Input, line) : PipeStream.Of(connection);
-        return new(stream, isClient: false, address, context.Abort) { Line = line };
+        records?.Redirect(RecordWriter.WriterOf(path));
+        var stream = records is null ? new PlainStream(connection.Transport.Input, path) : PipeStream.Of(connection);
+        return new(stream, isClient: false, address, context.Abort) { Line = path };
     }
 
-    /// <summary>Returns null if the request's connection is multiplexed, or came through the door or another tunnel.</summary>
+    /// <summary>Returns null if the request's connection is multiplexed, or came through the client proxy or another tunnel.</summary>
     private static HalfOpenConnection? FindOwnConnection(HttpContext context) =>
-        HttpProtocol.IsHttp11(context.Request.Protocol) && context.Features.Get<DoorPass>() is null ? context.Features.Get<HalfOpenConnection>() : null;
+        HttpProtocol.IsHttp11(context.Request.Protocol) && context.Features.Get<ClientProxyPass>() is null ? context.Features.Get<HalfOpenConnection>() : null;
 
-    private static ConnectionLine? TryOpenLine(ConnectionContext connection)
+    private static ConnectionPath? TryOpenPath(ConnectionContext connection)
     {
         try
         {

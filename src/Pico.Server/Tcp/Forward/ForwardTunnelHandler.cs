@@ -3,7 +3,7 @@ using Pico.Server.Errors;
 using Pico.Server.Limits;
 using Pico.Server.Relays;
 using Pico.Server.Relays.Legs;
-using Pico.Server.Tcp.Door;
+using Pico.Server.Tcp.ClientProxy;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Relaying;

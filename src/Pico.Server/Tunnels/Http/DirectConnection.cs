@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Pico.Server.Node;
 using Pico.Server.Tls;
 using Pico.Tunnel.Buffers;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 
 namespace Pico.Server.Tunnels.Http;
 
@@ -78,7 +78,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     /// with the request.
     /// </summary>
     /// <param name="top">The connection as HTTP had it: above TLS, if there is any.</param>
-    public (Stream Stream, LineStream Line) BypassPipes(ConnectionContext top)
+    public (Stream Stream, NetworkPathStream Line) BypassPipes(ConnectionContext top)
     {
         _isTunnel = true;
         _blocks.Pool = BlockPool.Large;
@@ -86,7 +86,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
             return (PipeStream.Of(top), _stream);
         try
         {
-            var line = new LineStream(Socket, ownsSocket: false);
+            var line = new NetworkPathStream(Socket, ownsSocket: false);
             (_input, _output) = (null, null);
             return (line, line);
         }
@@ -141,7 +141,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe, IConnec
     }
 
     /// <summary>Reports failures as Kestrel expects of a transport. It would log any other exception as a fault of the server.</summary>
-    private sealed class HttpStream(DirectConnection connection) : ConnectionLine(connection, connection.Socket)
+    private sealed class HttpStream(DirectConnection connection) : ConnectionPath(connection, connection.Socket)
     {
         [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
         public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)

@@ -22,7 +22,7 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     public bool IsClosed => declaration.IsClosed;
 
     /// <inheritdoc cref="EndpointDeclaration.Item"/>
-    public ClusterItem? Item => declaration.Item;
+    public WorkloadClusterItem? Item => declaration.Item;
 
     /// <summary>Why the endpoint is closed; null unless it <see cref="IsClosed"/>. A customer's valid entry is closed only by a suspension.</summary>
     public Withdrawal? Closure => this switch
@@ -35,7 +35,7 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     };
 
     /// <summary>False for a customer's agent at the ID of <paramref name="item"/>, and for a bound registration at an ID that has no item.</summary>
-    public static bool IsOfKind(Upstream upstream, ClusterItem? item) => upstream is LocalUpstream { IsBound: true } == (item is not null);
+    public static bool IsOfKind(Upstream upstream, WorkloadClusterItem? item) => upstream is LocalUpstream { IsBound: true } == (item is not null);
 
     /// <summary>Why no stream may pass <paramref name="upstream"/>, whoever its client is; null if one may.</summary>
     public Withdrawal? FindWithdrawal(Upstream upstream)

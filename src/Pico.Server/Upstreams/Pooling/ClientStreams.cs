@@ -7,7 +7,7 @@ namespace Pico.Server.Upstreams.Pooling;
 
 /// <summary>
 /// The idle streams that belong to one client connection alone, since the service has authenticated the connection behind them, or is about to: any other client
-/// would be answered as this one. So do those that lead to the destination of a plain request at the door.
+/// would be answered as this one. So do those that lead to the destination of a plain request at the client proxy.
 /// They end with the client's connection, with their upstream, or when the service closes them. A feature of the connection.
 /// </summary>
 internal sealed class ClientStreams : IDisposable
@@ -30,7 +30,9 @@ internal sealed class ClientStreams : IDisposable
     /// <param name="authenticates">The request has credentials for the connection.</param>
     /// <param name="oneAtATime">True if the client's requests are sequential, so one without credentials abandons the handshake. Concurrent requests leave the handshake alone.</param>
     /// <param name="result">The stream, or the error.</param>
-    /// <param name="key">Only a stream that was kept with the same key will do. One connection to the door can carry the requests of several logins.</param>
+    /// <param name="key">
+    /// Only a stream that was kept with the same key will do. One connection to the client proxy can carry the requests of several logins.
+    /// </param>
     /// <param name="onlyRecent">True if the request cannot be sent again, so it must not meet a service that closes an idle connection.</param>
     public bool TryRent(
         EndpointUpstreams endpoint, bool authenticates, bool oneAtATime, out ConnectResult result, string? key = null, bool onlyRecent = false)

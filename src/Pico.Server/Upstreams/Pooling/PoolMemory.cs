@@ -15,13 +15,13 @@ internal sealed class PoolMemory(MemoryLedger ledger)
     /// <summary>Lets <paramref name="pool"/> keep up to <paramref name="capacity"/> streams. False if that does not fit. Shrinking always succeeds.</summary>
     public bool TryResize(IdleStreams pool, int capacity)
     {
-        // A relayed stream keeps its floor at the other server, which cannot tell that it is idle. Servers have equal limits, so this one pays for that.
-        var cost = capacity * ledger.Plan.CostOf(pool.IsRelayed ? Floor.RelayedStream : Floor.IdleStream);
+        // A relayed stream keeps its reservation at the other server, which cannot tell that it is idle. Servers have equal limits, so this one pays for that.
+        var cost = capacity * ledger.Plan.CostOf(pool.IsRelayed ? Reservation.RelayedStream : Reservation.IdleStream);
         lock (_lock)
         {
             var growth = cost - _pools.GetValueOrDefault(pool);
             // Relayed pools cost much, and must not keep local ones from growing.
-            var isForLocalPools = growth > 0 && ledger.RoomForPools - growth < ledger.Plan.Floors / 16;
+            var isForLocalPools = growth > 0 && ledger.RoomForPools - growth < ledger.Plan.Reservations / 16;
             if ((pool.IsRelayed && isForLocalPools) || !ledger.TryChangePools(growth))
                 return false;
             if (capacity == 0)
@@ -32,7 +32,7 @@ internal sealed class PoolMemory(MemoryLedger ledger)
         }
     }
 
-    /// <summary>Empties pools until they fit beside the clients. Call it after a client has taken its floor.</summary>
+    /// <summary>Empties pools until they fit beside the clients. Call it after a client has taken its reservation.</summary>
     public void GiveWay()
     {
         if (ledger.RoomForPools >= 0)
@@ -41,7 +41,7 @@ internal sealed class PoolMemory(MemoryLedger ledger)
         lock (_lock)
             pools = [.. _pools.Keys];
         // The margin spares the next clients this work.
-        var margin = ledger.Plan.Floors / 64;
+        var margin = ledger.Plan.Reservations / 64;
         for (var next = 0; next < pools.Length && ledger.RoomForPools < margin; next++)
             pools[next].Clear();
     }

@@ -64,7 +64,7 @@ public sealed class LongOutageTests
         var tries = new ResumeTries(() => 0.5);
         int[] times = [60, 64, 120];
 
-        var verdicts = times.Select(seconds => tries.Judge(error, isAtOwnServer, TimeSpan.FromSeconds(seconds)));
+        var verdicts = times.Select(seconds => tries.Evaluate(error, isAtOwnServer, TimeSpan.FromSeconds(seconds)));
 
         Assert.Equal(expected, string.Join(' ', verdicts));
     }

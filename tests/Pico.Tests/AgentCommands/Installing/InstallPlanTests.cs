@@ -244,7 +244,7 @@ public sealed class InstallPlanTests : IDisposable
     [InlineData(@"\??\UNC\vendor\share", true)]
     [InlineData(@"C:\ProgramData\ca.pem", false)]
     [InlineData(@"\ca.pem", false)]
-    public void Path_ThatMayLeadWindowsToAnotherMachine_IsKnownByItsForm(string path, bool expected) => Assert.Equal(expected, NetworkPath.HasForm(path));
+    public void Path_ThatMayLeadWindowsToAnotherMachine_IsKnownByItsForm(string path, bool expected) => Assert.Equal(expected, UncPath.HasForm(path));
 
     private static string[] PlacesIn(InstallPlan plan) =>
         [.. plan.Changes.Where(change => change.Effect == Effect.Widens).Select(change => change.Text.Split(':')[0])];

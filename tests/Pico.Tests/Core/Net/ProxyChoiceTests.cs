@@ -47,7 +47,7 @@ public sealed class ProxyChoiceTests
     [InlineData("https://keys.test", "ALL_PROXY", "socks5h://acme-net:TOKEN@door.test:8000", JobClaims, false)]
     [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://ann:TOKEN@proxy.test:3128", """{"sub":"ann"}""", true)]
     [InlineData("ws://pico.test:8000", "HTTP_PROXY", "http://ann:a.b!.c@pico.test:3128", "", true)]
-    public void Door_IsNoProxyByAVariable_ButByTheOption(string target, string variable, string url, string claims, bool isUsed)
+    public void ClientProxy_IsNoProxyByAVariable_ButByTheOption(string target, string variable, string url, string claims, bool isUsed)
     {
         url = url.Replace("TOKEN", $"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.c2ln", StringComparison.Ordinal);
 

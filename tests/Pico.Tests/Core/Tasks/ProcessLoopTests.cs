@@ -127,7 +127,7 @@ public sealed class ProcessLoopTests : IDisposable
 
         public TaskCompletionSource Restarted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
+        public Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop)
         {
             if (++_runs == 1)
                 throw failure;

@@ -10,8 +10,8 @@ namespace Pico.Tests.Fixtures.Auth;
 /// <summary>Records that a test writes, for any number of servers.</summary>
 internal sealed class TestCustomers(bool isListed = true) : ICustomerSource
 {
-    private readonly Dictionary<string, CustomerRecord> _records = [];
-    private Action<IReadOnlyCollection<CustomerRecord>>? _apply;
+    private readonly Dictionary<string, Customer> _records = [];
+    private Action<IReadOnlyCollection<Customer>>? _apply;
     private bool _isListed = isListed;
 
     /// <summary>The status and the detail with which the upstream port answers <paramref name="token"/>.</summary>
@@ -42,7 +42,7 @@ internal sealed class TestCustomers(bool isListed = true) : ICustomerSource
     }
 
     /// <summary>Changes a record, or deletes it if <paramref name="change"/> gives null.</summary>
-    public void Change(string name, Func<CustomerRecord, CustomerRecord?> change)
+    public void Change(string name, Func<Customer, Customer?> change)
     {
         if (change(_records[name]) is { } changed)
             _records[name] = changed;
@@ -51,7 +51,7 @@ internal sealed class TestCustomers(bool isListed = true) : ICustomerSource
         Publish();
     }
 
-    public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
+    public Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop)
     {
         _apply += apply;
         if (_isListed)

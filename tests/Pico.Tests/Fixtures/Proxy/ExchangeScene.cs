@@ -74,11 +74,11 @@ internal sealed class ExchangeScene : IAsyncDisposable
     }
 
     /// <summary>Opens a connection whose next request takes the scene's way.</summary>
-    public async Task<(DoorCaller Client, Socket Socket)> ConnectAsync()
+    public async Task<(ClientProxyCaller Client, Socket Socket)> ConnectAsync()
     {
         var connection = await PortClients.ConnectAsync(OfClients.Server.ProxyAddress.Port);
         connection.Socket.NoDelay = true;
-        var client = _parts.Add(new DoorCaller(_way == Secure ? await SecureAsync(connection) : connection));
+        var client = _parts.Add(new ClientProxyCaller(_way == Secure ? await SecureAsync(connection) : connection));
         if (_way != HandedOver)
             return (client, connection.Socket);
 

@@ -107,9 +107,9 @@ internal sealed class WaysIn : IAsyncDisposable
     }
 
     /// <summary>A connection on which the next request of HTTP/1.1 takes <paramref name="way"/>.</summary>
-    public async Task<DoorCaller> ConnectAsync(string way, string endpoint = "orders")
+    public async Task<ClientProxyCaller> ConnectAsync(string way, string endpoint = "orders")
     {
-        var client = new DoorCaller(await Server.PortClients.ConnectAsync(way == OwnPort ? _ports[endpoint] : Proxy.Port));
+        var client = new ClientProxyCaller(await Server.PortClients.ConnectAsync(way == OwnPort ? _ports[endpoint] : Proxy.Port));
         if (way == HandedOver)
         {
             await client.SendAsync($"{HandOver}{AnyToken}\r\n");
@@ -130,7 +130,7 @@ internal sealed class WaysIn : IAsyncDisposable
     }
 
     /// <summary>Reads one response that has a length.</summary>
-    public static async Task<string> ReadOutcomeAsync(DoorCaller client)
+    public static async Task<string> ReadOutcomeAsync(ClientProxyCaller client)
     {
         var lines = (await client.ReadHeadAsync()).Split("\r\n");
         if (int.Parse(Field("Content-Length") ?? "0") is > 0 and var length)

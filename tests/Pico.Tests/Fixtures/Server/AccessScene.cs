@@ -23,13 +23,13 @@ internal sealed class AccessScene : IAsyncDisposable
     private TestCustomers? _atClientsNode;
     private Wiki _wiki = null!;
 
-    public DoorScene Door { get; private set; } = null!;
+    public ClientProxyScene ClientProxy { get; private set; } = null!;
 
     /// <summary>The port of <see cref="Web"/> at the client's node. It asks for tokens.</summary>
     public int OwnPort { get; private set; }
 
     /// <summary>How many connections and requests have reached the customers' services.</summary>
-    public int Served => Door.Served + _wiki.Requests.Count;
+    public int Served => ClientProxy.Served + _wiki.Requests.Count;
 
     public static async Task<AccessScene> StartAsync(bool isRelayed, Action<ServerOptions>? configure = null)
     {
@@ -37,7 +37,7 @@ internal sealed class AccessScene : IAsyncDisposable
         foreach (var name in Customers)
         {
             scene._atClientsNode?.Add(name, "{name: net}");
-            await scene.Door.AddCustomerAsync(name, address: scene.AddressOf(name));
+            await scene.ClientProxy.AddCustomerAsync(name, address: scene.AddressOf(name));
         }
 
         scene.Change(Listing("jobs/sync", "jobs/other"));
@@ -49,35 +49,35 @@ internal sealed class AccessScene : IAsyncDisposable
     public static async Task<AccessScene> StartWithoutCustomersAsync(bool isRelayed, Action<ServerOptions>? configure = null)
     {
         var scene = new AccessScene { _atClientsNode = isRelayed ? new() : null, _wiki = await Wiki.StartAsync("wiki") };
-        scene.Door = await DoorScene.StartAsync(scene.Configure + configure, isRelayed);
-        scene.OwnPort = (await scene.Door.Server.PortAsync(Web)).Port;
+        scene.ClientProxy = await ClientProxyScene.StartAsync(scene.Configure + configure, isRelayed);
+        scene.OwnPort = (await scene.ClientProxy.Server.PortAsync(Web)).Port;
         return scene;
     }
 
-    public static Func<CustomerRecord, CustomerRecord> Listing(params string[] clients) => record => record with { Clients = clients };
+    public static Func<Customer, Customer> Listing(params string[] clients) => record => record with { Clients = clients };
 
-    public static CustomerRecord OnlyForOtherNetworks(CustomerRecord record)
+    public static Customer OnlyForOtherNetworks(Customer record)
     {
         Assert.True(EndpointPolicy.TryParse("access=192.0.2.0/24", out var policy, out _));
         return record with { Endpoints = [.. record.Endpoints.Select(entry => entry with { Policy = policy })] };
     }
 
     /// <summary>A token of a ServiceAccount, for an hour.</summary>
-    public string Token(string account) => _cluster.Token(Door.Date.GetUtcNow(), account.Split('/')[0], Audience, account.Split('/')[1]);
+    public string Token(string account) => _cluster.Token(ClientProxy.Date.GetUtcNow(), account.Split('/')[0], Audience, account.Split('/')[1]);
 
     /// <summary>A token with which a pod of the servers' own cluster would register endpoints.</summary>
-    public string AgentToken(string @namespace) => _cluster.Token(Door.Date.GetUtcNow(), @namespace);
+    public string AgentToken(string @namespace) => _cluster.Token(ClientProxy.Date.GetUtcNow(), @namespace);
 
     /// <summary>The service of <c>acme</c> or <c>wiki</c>, as an agent names it.</summary>
-    public string AddressOf(string name) => name == "acme" ? $"tcp://{Door.Service}" : $"http://{_wiki.Address}";
+    public string AddressOf(string name) => name == "acme" ? $"tcp://{ClientProxy.Service}" : $"http://{_wiki.Address}";
 
     /// <summary>Changes both records, at the nodes that read the change.</summary>
-    public void Change(Func<CustomerRecord, CustomerRecord> change, bool atTunnelsNode = true, bool atClientsNode = true)
+    public void Change(Func<Customer, Customer> change, bool atTunnelsNode = true, bool atClientsNode = true)
     {
         foreach (var name in Customers)
         {
             if (atTunnelsNode)
-                Door.Customers.Change(name, change);
+                ClientProxy.Customers.Change(name, change);
             if (atClientsNode)
                 _atClientsNode?.Change(name, change);
         }
@@ -97,11 +97,12 @@ internal sealed class AccessScene : IAsyncDisposable
     /// <summary>Waits until the client's node refuses <paramref name="account"/> at both customers. It is not enough that it ends a connection.</summary>
     public Task UntilRefusedAsync(string account) => Eventually.TrueAsync(async () =>
     {
-        await using var caller = await Door.DialAsync();
-        await caller.SendAsync($"GET http://wiki.corp/ HTTP/1.1\r\nHost: wiki.corp\r\n{DoorCaller.Basic(Web, Token(account))}\r\n");
+        await using var caller = await ClientProxy.DialAsync();
+        await caller.SendAsync($"GET http://wiki.corp/ HTTP/1.1\r\nHost: wiki.corp\r\n{ClientProxyCaller.Basic(Web, Token(account))}\r\n");
         try
         {
-            return await caller.ReadStatusAsync() != DoorCaller.Open && await Door.AskAsync(DoorCaller.Connect, Database, Token(account)) != DoorCaller.Open;
+            return await caller.ReadStatusAsync() != ClientProxyCaller.Open
+                && await ClientProxy.AskAsync(ClientProxyCaller.Connect, Database, Token(account)) != ClientProxyCaller.Open;
         }
         catch (IOException)
         {
@@ -111,7 +112,7 @@ internal sealed class AccessScene : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Door.DisposeAsync();
+        await ClientProxy.DisposeAsync();
         await _wiki.DisposeAsync();
     }
 

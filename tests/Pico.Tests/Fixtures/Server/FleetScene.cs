@@ -15,10 +15,10 @@ namespace Pico.Tests.Fixtures.Server;
 internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
 {
     private readonly Dictionary<string, string> _secrets = ((string[])["acme", "bolt", "cora"]).ToDictionary(name => name, _ => CustomerSecret.Create());
-    private readonly List<Action<IReadOnlyCollection<CustomerRecord>>> _nodes = [];
+    private readonly List<Action<IReadOnlyCollection<Customer>>> _nodes = [];
     private readonly List<TestAgent> _agents = [];
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private List<CustomerRecord> _records;
+    private List<Customer> _records;
     private string _key = "";
 
     private FleetScene() => _records = [.. _secrets.Select(customer => RecordOf(customer.Key, customer.Value))];
@@ -42,7 +42,7 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
         return scene;
     }
 
-    public Task RunAsync(Action<IReadOnlyCollection<CustomerRecord>> apply, CancellationToken stop)
+    public Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop)
     {
         _nodes.Add(apply);
         apply(_records);
@@ -57,9 +57,9 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
     });
 
     /// <summary>Changes a record at all nodes but <paramref name="lateNode"/>; null deletes it.</summary>
-    public void Change(string name, Func<CustomerRecord, CustomerRecord?> change, int? lateNode = null)
+    public void Change(string name, Func<Customer, Customer?> change, int? lateNode = null)
     {
-        _records = [.. _records.Select(record => record.Name == name ? change(record) : record).OfType<CustomerRecord>()];
+        _records = [.. _records.Select(record => record.Name == name ? change(record) : record).OfType<Customer>()];
         foreach (var apply in _nodes.Where((_, node) => node != lateNode))
             apply(_records);
     }
@@ -135,7 +135,7 @@ internal sealed class FleetScene : ICustomerSource, IAsyncDisposable
         await Cluster.DisposeAsync();
     }
 
-    private static CustomerRecord RecordOf(string name, string secret) => new(
+    private static Customer RecordOf(string name, string secret) => new(
         name,
         [new CustomerCredential(CustomerSecret.Hash(secret))],
         [new CustomerEndpoint("web", $"{name}-web") { Protocol = "HTTP", IsPublic = true }, new CustomerEndpoint("db", $"{name}-db") { Protocol = "TCP" }],

@@ -28,7 +28,7 @@ internal sealed class ItemScene : IAsyncDisposable
 
     public AccessScene Access { get; private set; } = null!;
 
-    public DoorScene Door => Access.Door;
+    public ClientProxyScene ClientProxy => Access.ClientProxy;
 
     public TestClusters AtTunnelsNode { get; } = new();
 
@@ -50,7 +50,7 @@ internal sealed class ItemScene : IAsyncDisposable
             configure?.Invoke(scene, options);
         });
         foreach (var name in (string[])["acme", "wiki"])
-            await scene.Door.StartAgentAsync(name, scene.Access.AddressOf(name), scene.PodToken(name));
+            await scene.ClientProxy.StartAgentAsync(name, scene.Access.AddressOf(name), scene.PodToken(name));
         return scene;
     }
 
@@ -85,11 +85,11 @@ internal sealed class ItemScene : IAsyncDisposable
     public string KeyOf(string cluster) => _keys[cluster].Key;
 
     /// <summary>The token of a pod in a workload cluster.</summary>
-    public string PodToken(string cluster, string @namespace = "shop") => _keys[cluster].Token(Door.Date.GetUtcNow(), @namespace);
+    public string PodToken(string cluster, string @namespace = "shop") => _keys[cluster].Token(ClientProxy.Date.GetUtcNow(), @namespace);
 
     /// <summary>Opens a tunnel to the tunnels' node. Its service says "other".</summary>
     public Task<TestAgent> ConnectAgentAsync(string token) => TestAgent.ConnectAsync(
-        Door.TunnelNode, token: token, serve: async stream =>
+        ClientProxy.TunnelNode, token: token, serve: async stream =>
         {
             await stream.WriteAsync("other"u8.ToArray());
             await TestAgent.EchoAsync(stream);
@@ -99,7 +99,7 @@ internal sealed class ItemScene : IAsyncDisposable
     public async Task<OpenStream> OpenAsync(string? token)
     {
         await Eventually.TrueAsync(() => Access.ServesAsync(WayIn.ForwardTcp, token ?? ""));
-        var client = await TestAgent.ConnectAsync(Door.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
+        var client = await TestAgent.ConnectAsync(ClientProxy.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
         var stream = await client.Tunnel.OpenAsync(new() { EndpointId = AccessScene.Database, Protocol = EndpointProtocol.Tcp }, Stop);
         var open = new OpenStream(client, stream.AsStream());
         await open.Stream.ExpectAsync("hello");
@@ -118,7 +118,7 @@ internal sealed class ItemScene : IAsyncDisposable
     {
         foreach (var way in WayIn.All.Where(way => !way.StartsWith("own-port", StringComparison.Ordinal)))
         {
-            foreach (var token in new[] { "", Door.Token($"{WayIn.EndpointOf(way)[..4]}-*") })
+            foreach (var token in new[] { "", ClientProxy.Token($"{WayIn.EndpointOf(way)[..4]}-*") })
                 Assert.False(await Access.ServesAsync(way, token), way);
         }
     }
@@ -126,7 +126,7 @@ internal sealed class ItemScene : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Access.DisposeAsync();
-        Assert.DoesNotContain("Internal error", $"{Door.Log}", StringComparison.Ordinal);
+        Assert.DoesNotContain("Internal error", $"{ClientProxy.Log}", StringComparison.Ordinal);
     }
 
     /// <summary>A client's open connection.</summary>
@@ -136,7 +136,7 @@ internal sealed class ItemScene : IAsyncDisposable
 
         /// <summary>Asserts that it is reset without sending anything.</summary>
         public Task AssertCutAsync() =>
-            Assert.ThrowsAnyAsync<IOException>(() => Stream.ExpectAsync("x").WaitAsync(DoorScene.Patience, PacedClock.Shared, Stop));
+            Assert.ThrowsAnyAsync<IOException>(() => Stream.ExpectAsync("x").WaitAsync(ClientProxyScene.Patience, PacedClock.Shared, Stop));
 
         public ValueTask DisposeAsync() => Client.DisposeAsync();
     }

@@ -117,7 +117,7 @@ internal sealed class LegScene : IAsyncDisposable
         await Eventually.TrueAsync(() => session.Credential.NotRenewed.IsCompleted);
         Change(Add, 0);
 
-        CustomerRecord Add(CustomerRecord record) => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(secret))] };
+        Customer Add(Customer record) => record with { Credentials = [.. record.Credentials, new(CustomerSecret.Hash(secret))] };
     }
 
     /// <summary>Replaces the token in the file of the forwarder at <paramref name="port"/>.</summary>
@@ -161,7 +161,7 @@ internal sealed class LegScene : IAsyncDisposable
     }
 
     /// <summary>Changes the record at <paramref name="nodes"/>; at all if none is named.</summary>
-    public void Change(Func<CustomerRecord, CustomerRecord?> change, params int[] nodes)
+    public void Change(Func<Customer, Customer?> change, params int[] nodes)
     {
         foreach (var node in nodes.Length > 0 ? nodes : [0, 1, Spare])
             _records[node].Change("acme", change);

@@ -14,7 +14,7 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
 
     private readonly string _entrance = way.Split(' ')[0];
     private readonly string _protocol = way.Split(' ')[1];
-    private DoorCaller? _caller;
+    private ClientProxyCaller? _caller;
     private TestAgent? _forward;
     private Stream? _stream;
     private HttpClient? _http;
@@ -41,7 +41,7 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
     /// <summary>Goes as far as it can without reaching the service. False if it is refused.</summary>
     public Task<bool> TryConnectAsync() => TryAsync(async () =>
     {
-        var proxy = scene.Door.Server.Server.ProxyAddress;
+        var proxy = scene.ClientProxy.Server.Server.ProxyAddress;
         if (_entrance == "forward")
         {
             _forward = await TestAgent.ConnectAsync(proxy, path: "/pico/v1/forward", token: token.Length > 0 ? token : null);
@@ -51,8 +51,8 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
 
         _caller = new(_stream = await ConnectAsync(_entrance == "own-port" ? scene.OwnPort : proxy.Port));
         return way == SocksTcp ? await _caller.LogInAsync(Endpoint, token)
-            : way == ConnectTcp || _entrance is not (DoorCaller.Connect or DoorCaller.Socks)
-                || await _caller.AskAsync(_entrance, Endpoint, token, "wiki.corp:80") == DoorCaller.Open;
+            : way == ConnectTcp || _entrance is not (ClientProxyCaller.Connect or ClientProxyCaller.Socks)
+                || await _caller.AskAsync(_entrance, Endpoint, token, "wiki.corp:80") == ClientProxyCaller.Open;
     });
 
     /// <summary>Sends a request, opens a stream of <c>forward</c>, or uses its one stream. True if the service answers.</summary>
@@ -91,8 +91,9 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
     {
         if (!_isSession)
         {
-            var target = scene.Door.Service;
-            if (await (way == SocksTcp ? _caller!.RequestAsync(target) : _caller!.AskAsync(DoorCaller.Connect, Endpoint, token, target)) != DoorCaller.Open)
+            var target = scene.ClientProxy.Service;
+            var answer = await (way == SocksTcp ? _caller!.RequestAsync(target) : _caller!.AskAsync(ClientProxyCaller.Connect, Endpoint, token, target));
+            if (answer != ClientProxyCaller.Open)
                 return false;
             await _stream!.ExpectAsync("hello");
             _isSession = true;
@@ -107,7 +108,7 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
         _http ??= new(new SocketsHttpHandler
         {
             UseProxy = way == Plain,
-            Proxy = new WebProxy($"http://{scene.Door.Server.Server.ProxyAddress}"),
+            Proxy = new WebProxy($"http://{scene.ClientProxy.Server.Server.ProxyAddress}"),
             ConnectCallback = (_, _) => new(Interlocked.Exchange(ref _stream, null) ?? throw new IOException("The connection has ended.")),
         });
         using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{Endpoint}.test/")
@@ -116,7 +117,7 @@ internal sealed class WayIn(AccessScene scene, string way, string token) : IAsyn
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
         if (way == Plain)
-            request.Headers.Add("Proxy-Authorization", DoorCaller.Basic(Endpoint, token).Split(' ', 2)[1].Trim());
+            request.Headers.Add("Proxy-Authorization", ClientProxyCaller.Basic(Endpoint, token).Split(' ', 2)[1].Trim());
         if (_entrance is "proxy-port" or "own-port" && token.Length > 0)
             request.Headers.Authorization = new("Bearer", token);
         using var response = await _http.SendAsync(request, Stop);

@@ -11,7 +11,7 @@ using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Controller;
 
-/// <summary>What the controller makes of the servers' record of endpoint IDs.</summary>
+/// <summary>What the controller makes of the servers' registry of endpoint IDs.</summary>
 public sealed class RecordedIdTests : IAsyncLifetime
 {
     private const string Shop = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/";
@@ -95,7 +95,7 @@ public sealed class RecordedIdTests : IAsyncLifetime
         await using var leader = Lead();
         await _scene.UntilAsync("web", "Accepted False Conflict", Other);
 
-        Api.Put(RecordScene.Path, Manifests.Parse("{metadata: {annotations: {pico.dev/unused: 'true'}}, data: {orders: shop}}"));
+        Api.Put(RegistryScene.Path, Manifests.Parse("{metadata: {annotations: {pico.dev/unused: 'true'}}, data: {orders: shop}}"));
 
         await _scene.UntilAsync("web", "Accepted True Accepted", Other);
     }
@@ -154,19 +154,19 @@ public sealed class RecordedIdTests : IAsyncLifetime
         using var client = Api.Connect(PacedClock.Shared);
         var view = new ClusterView(client, options, leader.Releases, new(1, 34), clock, NullLogger.Instance);
         view.Claims.NoteRecord(new((await client.GetAsync<V1ConfigMap>(ResourceTypes.ConfigMaps, "pico", "pico-ids", stop))!));
-        var pruner = new IdRecordPruner(client, view, clock, NullLogger.Instance);
-        var whole = RecordScene.EntriesIn(Api);
+        var pruner = new IdRegistryPruner(client, view, clock, NullLogger.Instance);
+        var whole = RegistryScene.EntriesIn(Api);
 
         await pruner.PruneAsync(stop);
         clock.Advance(TimeSpan.FromHours(23));
         Api.Put("/api/v1/namespaces/back", "{}");
         await pruner.PruneAsync(stop);
-        Assert.Equal(whole, RecordScene.EntriesIn(Api));
+        Assert.Equal(whole, RegistryScene.EntriesIn(Api));
 
         Api.Remove("/api/v1/namespaces/back");
         clock.Advance(TimeSpan.FromHours(1));
         await pruner.PruneAsync(stop);
-        Assert.Equal(left, RecordScene.EntriesIn(Api));
+        Assert.Equal(left, RegistryScene.EntriesIn(Api));
     }
 
     private static JsonObject Annotated(string id)
@@ -177,7 +177,7 @@ public sealed class RecordedIdTests : IAsyncLifetime
         return pod;
     }
 
-    private void Record(string entries) => Api.Put(RecordScene.Path, Manifests.Parse($"data: {{{entries}}}"));
+    private void Record(string entries) => Api.Put(RegistryScene.Path, Manifests.Parse($"data: {{{entries}}}"));
 
     private RunningLeader Lead() => new(Api, new()
     {

@@ -29,7 +29,7 @@ public sealed class HeldIdAtServerTests
         var owners = Channel.CreateUnbounded<string>();
         claims.Changed += id => owners.Writer.TryWrite($"{id} {claims.Find(id).Namespace}");
 
-        var reading = new CustomerRecords(access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims }.RunAsync(_ => { }, stop.Token);
+        var reading = new CustomerResources(access, "pico", NullLoggerFactory.Instance, PacedClock.Shared) { Claims = claims }.RunAsync(_ => { }, stop.Token);
 
         Assert.Equal("acme-db ", await owners.Reader.ReadAsync(stop.Token));
         Assert.Equal((EndpointPolicy.None, "shop"), (claims.Find("acme-db").Policy, claims.Find("orders").Namespace));

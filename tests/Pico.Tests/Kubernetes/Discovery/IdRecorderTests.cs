@@ -16,7 +16,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
     private const string Resources = "/apis/pico.dev/v1alpha1/namespaces/";
     private const string OfShop = "endpoint orders belongs to namespace shop";
 
-    private readonly RecordScene _scene = new();
+    private readonly RegistryScene _scene = new();
 
     private FakeApiServer Api => _scene.Api;
 
@@ -68,7 +68,7 @@ public sealed class IdRecorderTests : IAsyncDisposable
         {
             var refusals = await Task.WhenAll(agents.Select(agent => agent.RegisterAsync($"id-{round}")));
 
-            var winner = (string?)Api.Get(RecordScene.Path)!["data"]![$"id-{round}"];
+            var winner = (string?)Api.Get(RegistryScene.Path)!["data"]![$"id-{round}"];
             var loss = $"endpoint_not_permitted: endpoint id-{round} belongs to namespace {winner}";
             Assert.Equal(winner == "a" ? [null, loss] : (string?[])[loss, null], refusals);
         }
@@ -163,12 +163,12 @@ public sealed class IdRecorderTests : IAsyncDisposable
         var (owner, copy) = (await _scene.ConnectAsync(server, "shop"), await _scene.ConnectAsync(server, "other"));
         Assert.Null(await owner.RegisterAsync("orders"));
 
-        Api.Remove(RecordScene.Path);
+        Api.Remove(RegistryScene.Path);
         await Eventually.TrueAsync(() => RecordOf(server).Obstacle is not null);
         Assert.EndsWith(OfShop, await copy.RegisterAsync("orders"), StringComparison.Ordinal);
         Assert.Contains("pico/pico-ids does not exist", await copy.RegisterAsync("new"), StringComparison.Ordinal);
 
-        Api.Put(RecordScene.Path, "{}");
+        Api.Put(RegistryScene.Path, "{}");
         await Api.WaitAsync(_ => _scene.Entries == "orders=shop", "the served ID is recorded again");
         Assert.False(owner.Handler.RegistrationEnded.Task.IsCompleted);
     }
@@ -179,12 +179,12 @@ public sealed class IdRecorderTests : IAsyncDisposable
         _scene.Edit("idle: shop, shared: 'a,b'");
         var server = await _scene.StartAsync();
 
-        Api.Put(RecordScene.Path, "{}");
+        Api.Put(RegistryScene.Path, "{}");
         await Api.WaitAsync(_ => _scene.Entries == "idle=shop shared=a,b", "the entries are back");
 
-        var emptied = Api.Get(RecordScene.Path)!;
+        var emptied = Api.Get(RegistryScene.Path)!;
         emptied.Remove("data");
-        Api.Put(RecordScene.Path, emptied);
+        Api.Put(RegistryScene.Path, emptied);
         await Eventually.TrueAsync(() => RecordOf(server).NamespacesOf("idle") is null);
     }
 
@@ -282,14 +282,14 @@ public sealed class IdRecorderTests : IAsyncDisposable
     public async Task LeftoverMigration_SharesNoId_AndIsRemovedAfterItsDeadline()
     {
         const string Annotation = "pico.dev/migration-until";
-        Api.Put(RecordScene.Path, Manifests.Parse($"metadata: {{annotations: {{{Annotation}: '{Api.Now.AddMinutes(10):s}Z'}}}}\ndata: {{orders: shop}}"));
+        Api.Put(RegistryScene.Path, Manifests.Parse($"metadata: {{annotations: {{{Annotation}: '{Api.Now.AddMinutes(10):s}Z'}}}}\ndata: {{orders: shop}}"));
         var other = await _scene.ConnectAsync(await _scene.StartAsync(), "other");
         Assert.EndsWith(OfShop, await other.RegisterAsync("orders"), StringComparison.Ordinal);
 
         Api.Now += TimeSpan.FromMinutes(13);
         Assert.Null(await other.RegisterAsync("later")); // its write shows the API server's time
 
-        await Api.WaitAsync(_ => Api.Get(RecordScene.Path)!["metadata"]!["annotations"]?[Annotation] is null, "the annotation is gone");
+        await Api.WaitAsync(_ => Api.Get(RegistryScene.Path)!["metadata"]!["annotations"]?[Annotation] is null, "the annotation is gone");
         Assert.Equal("later=other orders=shop", _scene.Entries);
     }
 

@@ -14,7 +14,7 @@ public sealed class IdSimulationTests
     private static readonly string[] Teams = ["a", "b", "c"];
 
     private readonly Random _random = TestSeed.CreateRandom();
-    private readonly List<IdRecord> _versions = [];
+    private readonly List<IdRegistry> _versions = [];
     private readonly Dictionary<string, string> _admitted = [];
     private readonly List<JsonObject> _inFlight = [];
     private Server[] _servers = [];
@@ -116,7 +116,7 @@ public sealed class IdSimulationTests
     {
         if (server.Index.Record is not { } record)
             return;
-        var edit = new IdRecordEdit(record);
+        var edit = new IdRegistryEdit(record);
         foreach (var request in server.Requests.All)
             Assert.True(edit.TryAdd(request.Id, request.Namespace, static _ => true));
         if (!edit.IsEmpty)

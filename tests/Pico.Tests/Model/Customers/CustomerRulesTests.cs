@@ -168,5 +168,5 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
         Assert.StartsWith("line 110001: found a tab", YamlDocuments.Read($"{text}\tx: 1")[^1].Mistake, StringComparison.Ordinal);
     }
 
-    private static CustomerRecord Read(string spec) => CustomerRules.Read("acme", YamlDocuments.Read(spec)[0].Value);
+    private static Customer Read(string spec) => CustomerRules.Read("acme", YamlDocuments.Read(spec)[0].Value);
 }

@@ -83,13 +83,13 @@ public sealed class EarlyRequestAccessTests
         await using var scene = await AccessScene.StartAsync(isRelayed: false, options => options.Proxy.ConnectTimeout = ConnectTimeout);
         await using var client = new WayIn(scene, way, scene.Token("jobs/sync"));
         Assert.True(await client.TryConnectAsync());
-        Assert.True(scene.Door.Server.Get<RouteTable>().TryGet(AccessScene.Web, out var endpoint));
+        Assert.True(scene.ClientProxy.Server.Get<RouteTable>().TryGet(AccessScene.Web, out var endpoint));
         await Eventually.TrueAsync(() => endpoint.Upstreams[0].Idle.Count > 0);
         endpoint.Upstreams[0].CloseIdle();
-        var onward = Assert.Single(scene.Door.TunnelNode.Get<AgentTunnels>().All, tunnel => tunnel.Token.Customer == "wiki").Connection;
+        var onward = Assert.Single(scene.ClientProxy.TunnelNode.Get<AgentTunnels>().All, tunnel => tunnel.Token.Customer == "wiki").Connection;
         using var held = holdsReviews ? await HeldReviews.BeginAsync(scene) : null;
         var (before, changes) = (onward.Bytes.Sent, 0);
-        scene.Door.Date.CreatingTimer += dueTime =>
+        scene.ClientProxy.Date.CreatingTimer += dueTime =>
         {
             if (dueTime == ConnectTimeout && Interlocked.Increment(ref changes) == 1)
                 Apply(scene, change);
@@ -104,12 +104,12 @@ public sealed class EarlyRequestAccessTests
     private static void Apply(AccessScene scene, string change)
     {
         if (change == Revoked)
-            scene.Door.Options.Proxy.Auth.RevokedFeed.Set("jobs/sync");
+            scene.ClientProxy.Options.Proxy.Auth.RevokedFeed.Set("jobs/sync");
         else
             scene.Change(ChangeOf(change));
     }
 
-    private static Func<CustomerRecord, CustomerRecord> ChangeOf(string change) => change switch
+    private static Func<Customer, Customer> ChangeOf(string change) => change switch
     {
         Narrower => AccessScene.OnlyForOtherNetworks,
         Unlisted => AccessScene.Listing("jobs/other"),
@@ -127,10 +127,10 @@ public sealed class EarlyRequestAccessTests
         public static async Task<HeldReviews> BeginAsync(AccessScene scene)
         {
             var (hold, begun) = (new HeldReviews(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-            scene.Door.Server.Get<OpenStreams>().Reviewed += (_, _) =>
+            scene.ClientProxy.Server.Get<OpenStreams>().Reviewed += (_, _) =>
             {
                 begun.TrySetResult();
-                hold._released.Task.Wait(DoorScene.Patience);
+                hold._released.Task.Wait(ClientProxyScene.Patience);
             };
             scene.Change(ChangeOf(Harmless));
             await begun.Task.WaitAsync(Stop);

@@ -20,7 +20,7 @@ public sealed class EndOfAccessTableTests
         List<(string Way, string Token, WayIn Used, WayIn Unused)> clients = [];
         foreach (var way in isAccount ? WayIn.OfAccounts : WayIn.All)
         {
-            var token = isAccount ? scene.Token("jobs/sync") : scene.Door.Token(WayIn.EndpointOf(way));
+            var token = isAccount ? scene.Token("jobs/sync") : scene.ClientProxy.Token(WayIn.EndpointOf(way));
             var (used, unused) = (new WayIn(scene, way, token), new WayIn(scene, way, token));
             clients.Add((way, token, used, unused));
             Assert.True(await used.TryConnectAsync() && await used.TryUseAsync() && await used.TryUseAsync() && await unused.TryConnectAsync(), way);
@@ -28,9 +28,9 @@ public sealed class EndOfAccessTableTests
 
         var served = scene.Served;
         if (change == Expired)
-            scene.Door.Date.Advance(TimeSpan.FromHours(2));
+            scene.ClientProxy.Date.Advance(TimeSpan.FromHours(2));
         else if (change == Revoked)
-            scene.Door.Options.Proxy.Auth.RevokedFeed.Set("ann\njobs/sync");
+            scene.ClientProxy.Options.Proxy.Auth.RevokedFeed.Set("ann\njobs/sync");
         else
             scene.Change(AccessScene.Listing("jobs/other"));
 

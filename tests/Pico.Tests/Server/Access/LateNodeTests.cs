@@ -49,7 +49,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         await using var session = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/sync"));
         await using var other = new WayIn(scene, WayIn.ConnectTcp, scene.Token("jobs/other"));
         foreach (var client in new[] { session, other })
-            Assert.True(await client.TryConnectAsync() && await client.TryUseAsync(), $"{change}: at first\n{scene.Door.Log}");
+            Assert.True(await client.TryConnectAsync() && await client.TryUseAsync(), $"{change}: at first\n{scene.ClientProxy.Log}");
 
         scene.Change(ChangeOf(change), isAtTunnelsNode, !isAtTunnelsNode);
         await Eventually.TrueAsync(async () => !await session.TryUseAsync());
@@ -62,12 +62,12 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         Assert.Equal(served, scene.Served);
         if (change is not (Removed or RemovedFromLongest))
             return;
-        Assert.True(await other.TryUseAsync(), $"{change}: the other account\n{scene.Door.Log}");
+        Assert.True(await other.TryUseAsync(), $"{change}: the other account\n{scene.ClientProxy.Log}");
         foreach (var way in WayIn.OfAccounts)
             Assert.True(await scene.ServesAsync(way, scene.Token("jobs/other")), $"{change}: {way}");
     }
 
-    private static Func<CustomerRecord, CustomerRecord> ChangeOf(string change) => change switch
+    private static Func<Customer, Customer> ChangeOf(string change) => change switch
     {
         Suspended => record => record with { IsSuspended = true },
         Removed => AccessScene.Listing("jobs/other"),
@@ -82,7 +82,7 @@ public sealed class LateNodeTests(ITestOutputHelper output)
         await using var scene = await AccessScene.StartAsync(isRelayed: true);
         var listing = AccessScene.Listing("jobs/sync", "reports/*");
         scene.Change(listing, atTunnelsNode: false);
-        Assert.Equal("403", await scene.Door.AskAsync(DoorCaller.Connect, AccessScene.Database, scene.Token("reports/nightly")));
+        Assert.Equal("403", await scene.ClientProxy.AskAsync(ClientProxyCaller.Connect, AccessScene.Database, scene.Token("reports/nightly")));
 
         var (began, second) = (PacedClock.Shared.GetTimestamp(), LetASecondPassAsync());
         scene.Change(listing, atClientsNode: false);

@@ -9,7 +9,7 @@ public sealed class EndpointOwnerTests
     [Fact(Timeout = 120_000)]
     public async Task Status_OfAnEndpoint_NamesItsOwner()
     {
-        await using var scene = new RecordScene();
+        await using var scene = new RegistryScene();
         var server = await scene.StartAsync();
         Assert.Null(await (await scene.ConnectAsync(server, "shop")).RegisterAsync("orders"));
 

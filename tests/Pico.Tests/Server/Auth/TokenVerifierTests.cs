@@ -280,7 +280,7 @@ public sealed class TokenVerifierTests
     [Theory]
     [InlineData("""{"exp":253402300799}""")]
     [InlineData("""{"Exp":253402300799}""")]
-    public async Task Verify_ExpiryAtTheLastDate_PassesTheCacheAndTheDoor(string payload)
+    public async Task Verify_ExpiryAtTheLastDate_PassesTheCacheAndTheClientProxy(string payload)
     {
         var result = await VerifyAsync(Sign(payload));
         Assert.True(result.IsValid, result.Reason);
@@ -289,7 +289,7 @@ public sealed class TokenVerifierTests
         cache.Add("token"u8, result.Token, keysVersion: 1);
 
         Assert.Same(result.Token, cache.Find("token"u8, keysVersion: 1));
-        Assert.Equal(9999, new DoorPass("orders", result.Token).RefusedFrom?.Year);
+        Assert.Equal(9999, new ClientProxyPass("orders", result.Token).RefusedFrom?.Year);
     }
 
     private static string Sign(string payload)

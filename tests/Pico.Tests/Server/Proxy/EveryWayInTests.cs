@@ -2,8 +2,8 @@ using System.Net;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
-using static Pico.Tests.Fixtures.Server.PortClients;
 using static Pico.Tests.Fixtures.Proxy.WaysIn;
+using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Proxy;
 
@@ -64,13 +64,13 @@ public sealed class EveryWayInTests
             WithAuth = "403 endpoint_not_permitted",
         },
 
-        // A login for the door must not reach an endpoint that happens to have the name of the URL's host. Only the proxy port has a door.
+        // A login for the client proxy must not reach an endpoint that happens to have the name of the URL's host. Only the proxy port has a client proxy.
         new("door's bearer", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\nProxy-Authorization: Bearer {Jwt}\r\n", "200")
         {
             WithAuth = "407 unauthorized",
             OwnPort = "200",
         },
-        new("door's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{DoorCaller.Basic("acme-net", Jwt)}", "200")
+        new("door's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{ClientProxyCaller.Basic("acme-net", Jwt)}", "200")
         {
             WithAuth = "407 unauthorized",
             OwnPort = "200",
@@ -84,7 +84,7 @@ public sealed class EveryWayInTests
         },
         new("URL with the service's login", Url, "200")
         {
-            Token = DoorCaller.Basic("ann", "x").Replace("Proxy-", "", StringComparison.Ordinal),
+            Token = ClientProxyCaller.Basic("ann", "x").Replace("Proxy-", "", StringComparison.Ordinal),
             WithAuth = "407 unauthorized",
             Http2WithAuth = "401 unauthorized",
             OwnPortWithAuth = "401 unauthorized",
@@ -93,7 +93,7 @@ public sealed class EveryWayInTests
         new("URL with an expired token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(-1))), WithAuth = "401 token_expired" },
         new("URL with an early token", Url, "200") { Token = Bearer(TokenMint.Create("ES256", Now.AddDays(1))), WithAuth = "401 unauthorized" },
         new("URL with a header of Pico's", Url, "200") { Token = "X-Pico-Authorization: Bearer word\r\n", WithAuth = "401 unauthorized" },
-        new("other proxy's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{DoorCaller.Basic("ann", "x")}", "200"),
+        new("other proxy's password", $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{ClientProxyCaller.Basic("ann", "x")}", "200"),
     ];
 
     public static MatrixTheoryData<string, bool> Ways => new(All, [false, true]);

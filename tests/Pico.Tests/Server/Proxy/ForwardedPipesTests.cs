@@ -7,7 +7,7 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Tests.Server.Proxy;
 
-/// <summary>The pipes of an HTTP connection through <c>forward</c> hold no more than its floor counts on.</summary>
+/// <summary>The pipes of an HTTP connection through <c>forward</c> hold no more than its reservation counts on.</summary>
 public sealed class ForwardedPipesTests
 {
     [Fact]

@@ -310,7 +310,7 @@ public sealed partial class ForwardingTests
     private static HttpRequestMessage Post(HttpClient client, HttpContent content) =>
         new(HttpMethod.Post, "/") { Version = client.DefaultRequestVersion, VersionPolicy = client.DefaultVersionPolicy, Content = content };
 
-    private static async Task<string> ReadResponseAsync(DoorCaller client, string way, int bodyLength)
+    private static async Task<string> ReadResponseAsync(ClientProxyCaller client, string way, int bodyLength)
     {
         var head = await client.ReadHeadAsync();
         return (way == HandedOver ? DateOfKestrel().Replace(head, "") : head) + await client.ReadAsync(bodyLength);

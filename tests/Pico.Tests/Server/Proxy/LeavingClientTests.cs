@@ -112,7 +112,7 @@ public sealed class LeavingClientTests
     }
 
     // The body follows its head, as most libraries send it.
-    private static async Task<(DoorCaller Client, Socket Socket)> PostAsync(ExchangeScene scene, string path, int length, bool closesAtOnce)
+    private static async Task<(ClientProxyCaller Client, Socket Socket)> PostAsync(ExchangeScene scene, string path, int length, bool closesAtOnce)
     {
         var (client, socket) = await scene.ConnectAsync();
         await client.SendAsync(Head($"POST {path}", $"Content-Length: {length}"));
@@ -123,7 +123,7 @@ public sealed class LeavingClientTests
     }
 
     // The server cannot tell this from a close, and the test can still see when the server has finished.
-    private static async Task CloseAsync(DoorCaller client, Socket socket)
+    private static async Task CloseAsync(ClientProxyCaller client, Socket socket)
     {
         if (client.Stream is SslStream tls)
             await tls.HalfCloseAsync();

@@ -113,7 +113,7 @@ public sealed class VaryTests
     private static string Answer(int status, string? vary) =>
         $"HTTP/1.1 {status} -\r\n{string.Concat(vary?.Split('|').Select(line => $"Vary: {line}\r\n") ?? [])}Content-Length: 0\r\n\r\n";
 
-    private static async Task<string> AskAsync(DoorCaller client, string head)
+    private static async Task<string> AskAsync(ClientProxyCaller client, string head)
     {
         var before = client.Heard.Length;
         await client.SendAsync($"{head}\r\n");

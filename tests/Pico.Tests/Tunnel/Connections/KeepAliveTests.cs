@@ -4,7 +4,7 @@ using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
 using Pico.Tunnel.Connections;
-using Pico.Tunnel.Lines;
+using Pico.Tunnel.NetworkPaths;
 using Pico.Tunnel.Protocol;
 using Pico.Tunnel.Transports;
 
@@ -110,7 +110,7 @@ public sealed class KeepAliveTests
         using var near = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await near.ConnectAsync("127.0.0.1", service.Port, TestContext.Current.CancellationToken);
         using var far = await service.Connections.Reader.ReadAsync(TestContext.Current.CancellationToken);
-        await using var line = new LineStream(near, ownsSocket: false);
+        await using var line = new NetworkPathStream(near, ownsSocket: false);
         TunnelTransport[] transports = [new StreamTransport(line, "link") { Socket = near }, new WebSocketTransport(line, true, "tunnel") { Line = line }];
         Assert.DoesNotContain(transports, transport => transport.HasUnread);
 

@@ -26,15 +26,16 @@ public sealed class EndTableTests
 
     [Fact]
     public void EveryRefusal_IsNoCut() =>
-        Assert.All(Enum.GetValues<StreamError>(), code => Assert.True(EndTable.JudgeRefusal(code) is { Kind: EndKind.Refused, CountsAs: null }));
+        Assert.All(Enum.GetValues<StreamError>(), code => Assert.True(EndTable.EvaluateRefusal(code) is { Kind: EndKind.Refused, CountsAs: null }));
 
     [Fact]
     public void Client_CannotMakeItsOwnEndCount() =>
-        Assert.All(AllFacts().Where(facts => facts.Source == EndSource.Client), facts => Assert.Null(EndTable.Judge(facts).CountsAs));
+        Assert.All(AllFacts().Where(facts => facts.Source == EndSource.Client), facts => Assert.Null(EndTable.Evaluate(facts).CountsAs));
 
     [Fact]
     public void Farewell_ExcusesOnlyAReset() => Assert.All(AllFacts(), facts => Assert.Equal(
-        facts.Code == StreamError.ServiceReset ? EndReason.Closed : EndTable.Judge(facts).Reason, EndTable.Judge(facts with { IsFarewell = true }).Reason));
+        facts.Code == StreamError.ServiceReset ? EndReason.Closed : EndTable.Evaluate(facts).Reason, EndTable.Evaluate(facts with { IsFarewell = true })
+            .Reason));
 
     /// <summary>The facts are the witness, the code, its source and further marks. The verdict is the kind, the reason and what the witness counts.</summary>
     [Theory]
@@ -82,7 +83,7 @@ public sealed class EndTableTests
             Decision = words[^1].Split('=') is [_, var decision] ? Enum.Parse<EndReason>(decision) : null,
         };
 
-        var verdict = EndTable.Judge(facts);
+        var verdict = EndTable.Evaluate(facts);
 
         Assert.Equal(expected, $"{verdict.Kind} {verdict.Reason} {verdict.CountsAs}".TrimEnd());
     }
@@ -95,7 +96,7 @@ public sealed class EndTableTests
     [InlineData(StreamError.UnknownSession, null, true, EndReason.OtherSubject)]
     [InlineData(StreamError.UnknownSession, null, false, null)]
     public void Resume_ThatATokenRulesOut_NamesThatToken(StreamError refusal, TunnelError? dial, bool hasOtherSubject, EndReason? expected) =>
-        Assert.Equal(expected, EndTable.JudgeLastResume(refusal, dial, hasOtherSubject));
+        Assert.Equal(expected, EndTable.EvaluateLastResume(refusal, dial, hasOtherSubject));
 
     private static IEnumerable<EndFacts> AllFacts() =>
         from witness in Enum.GetValues<EndWitness>()

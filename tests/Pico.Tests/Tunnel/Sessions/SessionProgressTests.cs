@@ -18,7 +18,7 @@ public sealed class SessionProgressTests
         for (var i = 0; i < Pieces; i++)
         {
             if (_state.Take(Piece, isEnd: false))
-                (messages, told) = (messages + 1, _state.Tell().Taken);
+                (messages, told) = (messages + 1, _state.NextReport().Taken);
             Assert.InRange(_state.Taken - told, 0, Math.Min(256 * KiB, _state.Taken / 32));
         }
 
@@ -30,7 +30,7 @@ public sealed class SessionProgressTests
     {
         var state = new SessionState(peerRoom: 1024 * KiB);
         state.Take(100_000 * KiB, isEnd: false);
-        state.Tell();
+        state.NextReport();
 
         Assert.True(state.Take(32 * KiB, isEnd: false));
     }
@@ -53,14 +53,14 @@ public sealed class SessionProgressTests
     public void SmallAnswer_AfterALongTransferAndAQueryOrAPause_IsAcknowledgedAtOnce(bool asks)
     {
         _state.Take(100_000 * KiB, isEnd: false);
-        _state.Tell();
+        _state.NextReport();
         Assert.False(_state.Take(4 * KiB, isEnd: false));
 
         if (asks)
             _state.Write(20);
         else
             Assert.True(_state.Tick());
-        _state.Tell();
+        _state.NextReport();
 
         Assert.True(_state.Take(2 * KiB, isEnd: false));
     }

@@ -88,7 +88,7 @@ internal sealed class SimulatedTransfer
     /// <summary>Goes on over a new leg, or is lost. The writer is the agent.</summary>
     public void Resume()
     {
-        IsLost = IsLost || _writer.Judge(_reader.Ask(Name, keptFrom: 0, isMove: false), Sender.KeptFrom) != StreamError.None;
+        IsLost = IsLost || _writer.ValidateResume(_reader.Ask(Name, keptFrom: 0, isMove: false), Sender.KeptFrom) != StreamError.None;
         if (IsLost)
         {
             Sender.Release();
@@ -97,8 +97,8 @@ internal sealed class SimulatedTransfer
 
         Sender.RecordLeg();
         (_hasLeg, _isWriterAsleep, _sent, _arrived) = (true, false, Taken, Taken);
-        _reader.Tell();
-        _forth.Enqueue((0, _sent, _writer.Tell()));
+        _reader.NextReport();
+        _forth.Enqueue((0, _sent, _writer.NextReport()));
     }
 
     private void Send(int now)
@@ -118,7 +118,7 @@ internal sealed class SimulatedTransfer
             _sent = Sender.IsReplaying ? _sent : Written;
             var urges = _isWriterAsleep && _writer.Urge();
             Urges += urges ? 1 : 0;
-            _forth.Enqueue((arrival, _sent, urges ? _writer.Tell() : null));
+            _forth.Enqueue((arrival, _sent, urges ? _writer.NextReport() : null));
         }
     }
 
@@ -142,6 +142,6 @@ internal sealed class SimulatedTransfer
     private void Tell(int now)
     {
         Acknowledgements++;
-        _back.Enqueue((now + (_path.RoundTrip / 2), _reader.Tell()));
+        _back.Enqueue((now + (_path.RoundTrip / 2), _reader.NextReport()));
     }
 }

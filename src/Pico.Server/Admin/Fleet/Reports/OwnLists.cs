@@ -38,7 +38,7 @@ internal sealed class OwnLists(
     }
 
     /// <summary>All lists at this moment.</summary>
-    public IReadOnlyList<ListState> Look()
+    public IReadOnlyList<ListState> Snapshot()
     {
         var name = settings.Upstream.CustomersFile.Length > 0 ? "upstream.auth.customers-file" : "customers";
         return
@@ -52,11 +52,11 @@ internal sealed class OwnLists(
                 ? new ListState(each.Name, each.List.FileError)
                 : new ListState(each.Name, each.List.FileError, each.List.Digest, each.History.Earlier())),
             new("proxy.ports-file", ports.FileError),
-            .. LookAtIssuerKeys(),
+            .. SnapshotIssuerKeys(),
         ];
     }
 
-    private ListState[] LookAtIssuerKeys() => gates.DiscoveredKeys.ToList() is { Count: > 0 } sources
+    private ListState[] SnapshotIssuerKeys() => gates.DiscoveredKeys.ToList() is { Count: > 0 } sources
         ? [new("issuer-keys", sources.Select(static source => source.Problem).FirstOrDefault(static problem => problem is not null))]
         : [];
 }

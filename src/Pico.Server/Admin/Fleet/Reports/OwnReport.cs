@@ -60,7 +60,7 @@ internal sealed class OwnReport(
             IsReady = self.State == "ready",
             AwaitsCustomers = customers.AreAwaited,
             Traffic = customers.Traffic(),
-            Lists = setup.Lists.Look(),
+            Lists = setup.Lists.Snapshot(),
             Certificates = setup.Certificates.OfPorts(),
             SeenCertificates = setup.Certificates.Seen(),
             Refusals = setup.Gates.Refusals.All,

@@ -135,7 +135,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
             throw Refused(upstream, new StreamException(StreamError.ServiceTimeout, $"The connection to the service of '{upstream.EndpointId}' timed out.", e));
         }
 
-        bool IsSilent() => endpoint is not null && upstream.IsLineSilent(endpoint);
+        bool IsSilent() => endpoint is not null && upstream.IsPathSilent(endpoint);
     }
 
     private static StreamNotOpenedException Unresponsive(Upstream upstream) =>
@@ -146,7 +146,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
     {
         for (var changed = endpoint.Changed; !opening.IsCompleted; changed = endpoint.Changed)
         {
-            if (upstream.IsLineSilent(endpoint) && Array.Exists(endpoint.Upstreams.ToArray(), static other => other is { IsOpen: true, IsSilent: false }))
+            if (upstream.IsPathSilent(endpoint) && Array.Exists(endpoint.Upstreams.ToArray(), static other => other is { IsOpen: true, IsSilent: false }))
                 return true;
             await Task.WhenAny(opening, changed);
         }

@@ -58,14 +58,14 @@ public sealed class ConnectionListTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task List_HasWhatIsOpenAtTheDoorAndAtAPort_AndFiltersIt()
+    public async Task List_HasWhatIsOpenAtTheClientProxyAndAtAPort_AndFiltersIt()
     {
-        await using var scene = await DoorScene.StartAsync(o => o.Proxy.Ports = [Port("globex-net") with { Open = true }], isRelayed: true);
+        await using var scene = await ClientProxyScene.StartAsync(o => o.Proxy.Ports = [Port("globex-net") with { Open = true }], isRelayed: true);
         await scene.AddCustomerAsync("acme");
         await scene.AddCustomerAsync("globex", address: $"tcp://{scene.Service}");
-        var atDoor = await scene.OpenAsync(DoorCaller.Socks, "acme-net", scene.Token("acme-net"));
-        await atDoor.WriteAsync("abc"u8.ToArray(), Stop);
-        await atDoor.ExpectAsync("abc");
+        var atClientProxy = await scene.OpenAsync(ClientProxyCaller.Socks, "acme-net", scene.Token("acme-net"));
+        await atClientProxy.WriteAsync("abc"u8.ToArray(), Stop);
+        await atClientProxy.ExpectAsync("abc");
         await using var atPort = await ConnectAsync((await scene.Server.PortAsync("globex-net")).Port);
         await atPort.ExpectAsync("hello");
         await Eventually.TrueAsync(async () => (await PageAsync(scene.TunnelNode, "scope=cluster")).Items is [{ BytesIn: 3, BytesOut: 8 }, _]);
@@ -79,23 +79,23 @@ public sealed class ConnectionListTests
         foreach (var filter in (string[])["subject=ann", "endpoint=ACME-net", "customer=acme", "search=AN", $"search={scene.Service}"])
             Assert.Equal(Describe(first), Describe(await PageAsync(scene.Server, filter)));
         Assert.Empty((await PageAsync(scene.Server, "subject=an")).Items);
-        await atDoor.DisposeAsync();
+        await atClientProxy.DisposeAsync();
         await Eventually.TrueAsync(async () => (await PageAsync(scene.Server, "")).Items is [{ Entrance: "port" }]);
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task List_HasConnectionsToAnHttpEndpoint_OfTheDoorAndOfForward()
+    public async Task List_HasConnectionsToAnHttpEndpoint_OfTheClientProxyAndOfForward()
     {
-        await using var scene = await DoorScene.StartAsync();
+        await using var scene = await ClientProxyScene.StartAsync();
         await scene.AddCustomerAsync("acme", address: $"http://{scene.Service}");
         var token = scene.Token("acme-net");
-        await using var atDoor = await scene.DialAsync();
-        Assert.Equal(DoorCaller.Open, await atDoor.AskAsync(DoorCaller.Connect, "acme-net", token, "wiki.corp:80"));
+        await using var atClientProxy = await scene.DialAsync();
+        Assert.Equal(ClientProxyCaller.Open, await atClientProxy.AskAsync(ClientProxyCaller.Connect, "acme-net", token, "wiki.corp:80"));
         await using var forward = await TestAgent.ConnectAsync(scene.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: token);
         await using var stream = await forward.Tunnel.OpenAsync(new StreamOpen { EndpointId = "acme-net", Protocol = EndpointProtocol.Tcp }, Stop);
 
         var request = "GET / HTTP/1.1\r\nHost: wiki.corp\r\n"u8.ToArray(); // unfinished, since the service speaks no HTTP
-        await atDoor.Stream.WriteAsync(request, Stop);
+        await atClientProxy.Stream.WriteAsync(request, Stop);
         await stream.WriteAsync(request, Stop);
 
         await Eventually.TrueAsync(async () => (await PageAsync(scene.Server, "subject=ann")).Items.Count(c => c.BytesIn >= request.Length) == 2);

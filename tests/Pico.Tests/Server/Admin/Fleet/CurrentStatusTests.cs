@@ -36,7 +36,7 @@ public sealed class CurrentStatusTests
     [Fact]
     public void Suspension_ThatOnlyAStoredRefusalNames_IsLiftedToo()
     {
-        var record = new CustomerRecord("acme", [new(new string('a', 64))], [], IsSuspended: false);
+        var record = new Customer("acme", [new(new string('a', 64))], [], IsSuspended: false);
         var refusal = new Refusal(DateTimeOffset.UnixEpoch, "Refused: the customer acme is suspended; the server's operator can lift that", "192.0.2.1");
 
         var health = new CustomerFacts(record, new("acme", [], LastRefusal: refusal), []).Assess(DateTimeOffset.UnixEpoch);

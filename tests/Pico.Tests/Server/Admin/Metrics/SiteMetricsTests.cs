@@ -81,7 +81,7 @@ public sealed class SiteMetricsTests
     [Fact(Timeout = 240_000)]
     public async Task CustomersService_ThatOnceRefusedAConnection_IsNoProblem_WhileAPooledOneServesItsRequests()
     {
-        await using var scene = await DoorScene.StartAsync();
+        await using var scene = await ClientProxyScene.StartAsync();
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         await scene.AddCustomerAsync("acme", address: $"http://{listener.LocalEndpoint}");
@@ -171,15 +171,15 @@ public sealed class SiteMetricsTests
     [Fact(Timeout = 120_000)]
     public async Task Series_OfACustomersEntry_NameItOnce_AndSoDoesTheLog()
     {
-        await using var scene = await DoorScene.StartAsync();
+        await using var scene = await ClientProxyScene.StartAsync();
         await scene.AddCustomerAsync("acme");
-        await (await scene.OpenAsync(DoorCaller.Connect, "acme-net", scene.Token("acme-net"))).DisposeAsync();
+        await (await scene.OpenAsync(ClientProxyCaller.Connect, "acme-net", scene.Token("acme-net"))).DisposeAsync();
 
         var lines = (await ScrapeAsync(scene.Server)).Split('\n').Where(line => line.Contains("endpoint=\"acme-net\"", StringComparison.Ordinal)).ToList();
 
         Assert.Contains(lines, line => line.StartsWith("pico_tcp_connections_total", StringComparison.Ordinal));
         Assert.All(lines, line => Assert.Equal(1, Regex.Count(line, "customer=\"acme\"")));
-        await scene.Log.WaitForAsync("site: acme) connected from", DoorScene.Patience);
+        await scene.Log.WaitForAsync("site: acme) connected from", ClientProxyScene.Patience);
     }
 
     [Fact]

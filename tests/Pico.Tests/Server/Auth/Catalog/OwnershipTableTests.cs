@@ -24,7 +24,7 @@ public sealed class OwnershipTableTests : IAsyncDisposable
     private const string Id = "acme-web";
     private const string Resources = "/apis/pico.dev/v1alpha1/namespaces/";
 
-    private readonly RecordScene _scene = new();
+    private readonly RegistryScene _scene = new();
     private readonly TestClusters _clusters = new();
     private readonly Accounts _itemKey = new("acme");
     private readonly Accounts _ruleKey = new("eu");

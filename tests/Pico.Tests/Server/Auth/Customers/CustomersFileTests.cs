@@ -51,11 +51,11 @@ public sealed class CustomersFileTests : IDisposable
     [Fact]
     public void Record_WithAMistake_AtTheStart_ShutsOutOnlyWhatIsWrong()
     {
-        using var book = Open(Acme.Replace("sha256", "sha", StringComparison.Ordinal) + Globex, new TestClock());
+        using var store = Open(Acme.Replace("sha256", "sha", StringComparison.Ordinal) + Globex, new TestClock());
 
-        Assert.StartsWith("line 1, customer acme: spec.credentials[0].sha is unknown", book.FileError, StringComparison.Ordinal);
-        Assert.Empty(book.List.Find("acme")!.Credentials);
-        Assert.NotNull(book.List.Find("globex"));
+        Assert.StartsWith("line 1, customer acme: spec.credentials[0].sha is unknown", store.FileError, StringComparison.Ordinal);
+        Assert.Empty(store.List.Find("acme")!.Credentials);
+        Assert.NotNull(store.List.Find("globex"));
     }
 
     [Fact(Timeout = 120_000)]
@@ -63,16 +63,16 @@ public sealed class CustomersFileTests : IDisposable
     {
         var clock = new TestClock();
         var end = clock.GetUtcNow().AddDays(30);
-        using var book = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
-        var token = (await book.VerifyAsync(_secret, TestContext.Current.CancellationToken)).Token!;
+        using var store = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
+        var token = (await store.VerifyAsync(_secret, TestContext.Current.CancellationToken)).Token!;
         var changed = new TaskCompletionSource();
-        book.Changed += () => changed.TrySetResult();
+        store.Changed += () => changed.TrySetResult();
 
         clock.AdjustTime(end);
         clock.Advance(TimeSpan.FromSeconds(1));
 
         await changed.Task;
-        Assert.Equal(TokenFailure.Expired, book.FindWithdrawal(token)?.Failure);
+        Assert.Equal(TokenFailure.Expired, store.FindWithdrawal(token)?.Failure);
     }
 
     [Theory]
@@ -80,7 +80,7 @@ public sealed class CustomersFileTests : IDisposable
     [InlineData(false, "The last secret of acme expired at 1999-01-31T18:00:00Z")]
     public void File_ThatAdmitsNobody_AtTheStart_GetsAWarning(bool isEmpty, string warning)
     {
-        using var book = Open(isEmpty ? "" : Acme.Replace("}]}", ", expires: 1999-01-31T18:00Z}]}", StringComparison.Ordinal), new TestClock());
+        using var store = Open(isEmpty ? "" : Acme.Replace("}]}", ", expires: 1999-01-31T18:00Z}]}", StringComparison.Ordinal), new TestClock());
 
         Assert.Contains(warning, Assert.Single(_log.Messages, line => line.Level == LogLevel.Warning).Message, StringComparison.Ordinal);
     }
@@ -90,7 +90,7 @@ public sealed class CustomersFileTests : IDisposable
     {
         var clock = new TestClock();
         var end = clock.GetUtcNow().AddDays(30);
-        using var book = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
+        using var store = Open(Acme.Replace("}]}", $", expires: {end:yyyy-MM-dd'T'HH:mm}Z}}]}}", StringComparison.Ordinal), clock);
         Assert.DoesNotContain(_log.Messages, line => line.Level == LogLevel.Warning);
 
         clock.AdjustTime(end);
@@ -102,41 +102,41 @@ public sealed class CustomersFileTests : IDisposable
     [Fact(Timeout = 120_000)]
     public async Task Secret_ThatWasAddedJustNow_IsAdmittedWithoutWaitingForTheNextReading()
     {
-        using var book = Open("", new TestClock());
+        using var store = Open("", new TestClock());
         File.Move(_folder.Write("new", Acme), _folder.File("customers.yaml"), overwrite: true);
 
-        Assert.Equal("acme", (await book.VerifyAsync(_secret, TestContext.Current.CancellationToken)).Token?.Customer);
+        Assert.Equal("acme", (await store.VerifyAsync(_secret, TestContext.Current.CancellationToken)).Token?.Customer);
     }
 
     [Fact(Timeout = 120_000)]
     public async Task Document_ThatCannotBeRead_DeletesNoRecord_AndAWrongCredentialAdmitsNobody()
     {
         var clock = new TestClock();
-        using var book = Open(Acme + Globex, clock);
+        using var store = Open(Acme + Globex, clock);
 
         Replace("kind: [", clock);
-        await Eventually.TrueAsync(() => book.FileError is not null);
-        Assert.Equal(2, book.List.All.Count);
+        await Eventually.TrueAsync(() => store.FileError is not null);
+        Assert.Equal(2, store.List.All.Count);
         await _log.WaitForAsync("keep their previous values: line ", TimeSpan.FromSeconds(60));
 
         Replace(Acme.Replace("sha256", "sha", StringComparison.Ordinal), clock);
         await _log.WaitForAsync("line 1, customer acme", TimeSpan.FromSeconds(60));
-        Assert.Empty(Assert.Single(book.List.All).Credentials);
+        Assert.Empty(Assert.Single(store.List.All).Credentials);
     }
 
     [Fact(Timeout = 120_000)]
     public async Task File_ThatIsRemoved_AdmitsNobodyAfterAWhile()
     {
         var clock = new TestClock();
-        using var book = Open(Acme, clock);
+        using var store = Open(Acme, clock);
 
         File.Delete(_folder.File("customers.yaml"));
         clock.Advance(2 * TokenKeys.RefreshInterval);
         await clock.WhenTimerAsync(typeof(ListFile));
-        Assert.Single(book.List.All);
+        Assert.Single(store.List.All);
         clock.Advance(TimeSpan.FromSeconds(5));
 
-        await Eventually.TrueAsync(() => book is { List.All.Count: 0, FileError: null });
+        await Eventually.TrueAsync(() => store is { List.All.Count: 0, FileError: null });
     }
 
     [Theory(Timeout = 120_000)]
@@ -146,13 +146,13 @@ public sealed class CustomersFileTests : IDisposable
     public async Task File_ThatIsBeingWritten_DisconnectsNobody(string half, int secondsAgo)
     {
         var clock = new TestClock();
-        using var book = Open(Acme, clock);
+        using var store = Open(Acme, clock);
         var sizes = new List<int>();
-        book.Changed += () => sizes.Add(book.List.All.Count);
+        store.Changed += () => sizes.Add(store.List.All.Count);
 
         File.SetLastWriteTimeUtc(_folder.Write("half", half), clock.GetUtcNow().UtcDateTime.AddSeconds(-secondsAgo));
         File.Move(_folder.File("half"), _folder.File("customers.yaml"), overwrite: true);
-        var asking = book.VerifyAsync(CustomerSecret.Create(), TestContext.Current.CancellationToken).AsTask();
+        var asking = store.VerifyAsync(CustomerSecret.Create(), TestContext.Current.CancellationToken).AsTask();
         Assert.Equal(RereadDelay, await clock.WhenTimerAsync(typeof(ListFile)));
         _folder.Write("customers.yaml", Acme + Globex);
         clock.Advance(RereadDelay);
@@ -169,9 +169,9 @@ public sealed class CustomersFileTests : IDisposable
 
     private CustomerStore Open(string text, TimeProvider time)
     {
-        var book = new CustomerStore(new() { CustomersFile = _folder.Write("customers.yaml", text), ReadDocuments = YamlDocuments.Read }, time, _log);
-        book.Start();
-        return book;
+        var store = new CustomerStore(new() { CustomersFile = _folder.Write("customers.yaml", text), ReadDocuments = YamlDocuments.Read }, time, _log);
+        store.Start();
+        return store;
     }
 
     private Task<TestServer> StartAsync(string text) => TestServer.StartAsync(

@@ -23,7 +23,7 @@ public sealed class ItemAccessTests
         foreach (var way in WayIn.OfAccounts)
             Assert.True(await scene.Access.ServesAsync(way, scene.Access.Token("jobs/sync")), way);
         foreach (var way in WayIn.All)
-            Assert.True(await scene.Access.ServesAsync(way, scene.Door.Token(WayIn.EndpointOf(way))), way);
+            Assert.True(await scene.Access.ServesAsync(way, scene.ClientProxy.Token(WayIn.EndpointOf(way))), way);
 
         var served = scene.Access.Served;
         await scene.AssertNotPublicAsync();
@@ -37,7 +37,7 @@ public sealed class ItemAccessTests
     {
         const string Items = "endpoints: [{name: net, namespace: shop, clients: [jobs/sync]}, {name: kube, namespace: shop, clients: [\"ops/*\"]}]";
         await using var scene = await ItemScene.StartAsync(isRelayed: false, Items);
-        await using var kube = await scene.Door.Server.ServeTcpAsync("acme-kube", scene.PodToken("acme"));
+        await using var kube = await scene.ClientProxy.Server.ServeTcpAsync("acme-kube", scene.PodToken("acme"));
 
         Assert.Null(await FindRefusalAsync(scene, "ops/ann", "ACME-kube"));
         var refusal = await FindRefusalAsync(scene, "ops/ann", Id);
@@ -58,7 +58,7 @@ public sealed class ItemAccessTests
     {
         await using var scene = await ItemScene.StartAsync(isRelayed: false, $"{item}\nnamespaces: {{staging: [\"NAME-*\"]}}");
         scene.Apply("rival", "namespaces: {shop: [\"*\"]}");
-        await scene.Door.StopAgentsAsync();
+        await scene.ClientProxy.StopAgentsAsync();
 
         (string Token, string Refusal)[] strangers =
         [
@@ -83,7 +83,7 @@ public sealed class ItemAccessTests
         scene.Apply("rival", $"namespaces: {{shop: [{Id}]}}");
         await using var rival = await scene.ConnectAgentAsync(scene.PodToken("rival"));
         Assert.Null(await rival.RegisterAsync(Id));
-        await scene.Door.Server.StatusAsync(status => status.Endpoints.Any(endpoint => endpoint is { Id: Id, UpstreamCount: 2 }));
+        await scene.ClientProxy.Server.StatusAsync(status => status.Endpoints.Any(endpoint => endpoint is { Id: Id, UpstreamCount: 2 }));
 
         // The stream expects the greeting of the item's own service.
         for (var i = 0; i < 20; i++)
@@ -100,7 +100,7 @@ public sealed class ItemAccessTests
         const string Rule = "namespaces: {shop: [NAME-net]}";
         await using var scene = await ItemScene.StartAsync(isRelayed, Rule);
         await using var anonymous = await scene.OpenAsync(token: null);
-        await using var named = await scene.OpenAsync(scene.Door.Token(Id));
+        await using var named = await scene.OpenAsync(scene.ClientProxy.Token(Id));
 
         scene.Change($"endpoints: [{{name: net, namespace: shpo}}]\n{Rule}", isAtTunnelsNode, !isAtTunnelsNode);
 
@@ -117,14 +117,14 @@ public sealed class ItemAccessTests
         using var reserved = Reserve(out var port);
 
         scene.Claims.SetRemote(Id, new(IsTcp: true, port));
-        await using (var client = await ConnectAsync((await scene.Door.Server.PortAsync(Id)).Port))
+        await using (var client = await ConnectAsync((await scene.ClientProxy.Server.PortAsync(Id)).Port))
             await client.ExpectAsync("hello");
 
         scene.Claims.SetRemote(Id, new(IsTcp: true, port, IsOfCustomer: true));
         await WhenRefusedAsync(port);
 
         scene.Change(null);
-        await scene.Door.Server.PortAsync(Id, "refusing");
+        await scene.ClientProxy.Server.PortAsync(Id, "refusing");
     }
 
     [Fact(Timeout = 180_000)]
@@ -150,8 +150,8 @@ public sealed class ItemAccessTests
     public async Task Item_TakesItsIdFromACustomer_WhoseAgentAndClientsLoseIt()
     {
         await using var scene = await ItemScene.StartAsync(isRelayed: false);
-        var secret = scene.Door.Customers.Add("acme", "{name: db}, {name: own}");
-        scene.Door.Customers.Change("acme", AccessScene.Listing("jobs/sync", "jobs/vendor"));
+        var secret = scene.ClientProxy.Customers.Add("acme", "{name: db}, {name: own}");
+        scene.ClientProxy.Customers.Change("acme", AccessScene.Listing("jobs/sync", "jobs/vendor"));
         await using var customer = await scene.ConnectAgentAsync(secret);
         Assert.Null(await customer.RegisterAsync("acme-db"));
         Assert.Null(await customer.RegisterAsync("acme-own"));
@@ -163,7 +163,7 @@ public sealed class ItemAccessTests
 
         await open.AssertCutAsync();
         Assert.Contains("belongs to a PicoWorkloadCluster", (await customer.Handler.RegistrationEnded.Task.WaitAsync(Stop)).Reason, StringComparison.Ordinal);
-        await using var own = await scene.Door.Server.ServeTcpAsync("acme-db", scene.PodToken("acme"));
+        await using var own = await scene.ClientProxy.Server.ServeTcpAsync("acme-db", scene.PodToken("acme"));
         Assert.NotNull(await FindRefusalAsync(scene, "jobs/vendor", "acme-db"));
         Assert.Null(await FindRefusalAsync(scene, "jobs/vendor", "acme-own"));
     }
@@ -175,7 +175,7 @@ public sealed class ItemAccessTests
 
         Assert.Equal("503 this server has not loaded the PicoWorkloadClusters yet", await AskForTunnelAsync(scene));
         await scene.AssertNotPublicAsync();
-        await using var pod = await TestAgent.ConnectAsync(scene.Door.Server, token: scene.Access.AgentToken("shop"));
+        await using var pod = await TestAgent.ConnectAsync(scene.ClientProxy.Server, token: scene.Access.AgentToken("shop"));
         Assert.Contains("or a workload cluster", await pod.RegisterAsync(Id), StringComparison.Ordinal);
 
         scene.AtClientsNode.IsPaused = false;
@@ -190,7 +190,7 @@ public sealed class ItemAccessTests
         clusters.Deny();
         await using var scene = await AccessScene.StartWithoutCustomersAsync(isRelayed: false, o => o.Upstream.Auth.WorkloadClusterSource = clusters);
 
-        await scene.Door.AddCustomerAsync("acme", address: scene.AddressOf("acme"), clients: ["jobs/sync"]);
+        await scene.ClientProxy.AddCustomerAsync("acme", address: scene.AddressOf("acme"), clients: ["jobs/sync"]);
 
         Assert.True(await scene.ServesAsync(WayIn.ForwardTcp, scene.Token("jobs/sync")));
     }
@@ -212,7 +212,7 @@ public sealed class ItemAccessTests
     public async Task Registration_MadeJustAfterItsItemWasRemoved_IsPrivate()
     {
         await using var scene = await ItemScene.StartAsync(isRelayed: false);
-        var routes = scene.Door.Server.Get<RouteTable>();
+        var routes = scene.ClientProxy.Server.Get<RouteTable>();
         Assert.True(routes.TryGet(Id, out var endpoint));
         var tunnel = ((LocalUpstream)endpoint.Upstreams[0]).Record!;
         scene.Change("namespaces: {}");
@@ -226,10 +226,10 @@ public sealed class ItemAccessTests
     private static StreamOpen OpenOf(string endpointId) => new() { EndpointId = endpointId, Protocol = EndpointProtocol.Tcp };
 
     private static Task<TestAgent> ConnectJobAsync(ItemScene scene, string account) =>
-        TestAgent.ConnectAsync(scene.Door.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: scene.Access.Token(account));
+        TestAgent.ConnectAsync(scene.ClientProxy.Server.Server.ProxyAddress, path: "/pico/v1/forward", token: scene.Access.Token(account));
 
     private static Task<string> AskForTunnelAsync(ItemScene scene) =>
-        TestCustomers.RefusalAsync(scene.Door.Server.Server.ProxyAddress, scene.Access.Token("jobs/sync"), "/pico/v1/forward");
+        TestCustomers.RefusalAsync(scene.ClientProxy.Server.Server.ProxyAddress, scene.Access.Token("jobs/sync"), "/pico/v1/forward");
 
     private static async Task<string?> FindRefusalAsync(ItemScene scene, string account, string endpointId)
     {

@@ -31,7 +31,7 @@ public sealed class ItemChangeTests
     {
         await using var scene = await ItemScene.StartAsync(isRelayed);
         await using var account = await scene.OpenAsync(scene.Access.Token("jobs/sync"));
-        await using var named = await scene.OpenAsync(scene.Door.Token(AccessScene.Database));
+        await using var named = await scene.OpenAsync(scene.ClientProxy.Token(AccessScene.Database));
         var served = scene.Access.Served;
 
         scene.Change(Ends[row], atClientsNode: false);
@@ -39,7 +39,7 @@ public sealed class ItemChangeTests
         await scene.AssertNotPublicAsync();
         await account.AssertCutAsync();
         await named.AssertCutAsync();
-        await scene.Door.Server.StatusAsync(status => status.Endpoints.All(endpoint => endpoint.UpstreamCount == 0));
+        await scene.ClientProxy.Server.StatusAsync(status => status.Endpoints.All(endpoint => endpoint.UpstreamCount == 0));
         scene.Change(Ends[row], atTunnelsNode: false);
         await scene.AssertNotPublicAsync();
         Assert.False(await scene.Access.ServesAsync(WayIn.ForwardTcp, scene.Access.Token("jobs/sync")));
@@ -69,7 +69,7 @@ public sealed class ItemChangeTests
     {
         await using var scene = await ItemScene.StartAsync(isRelayed, OnlyOther);
         await using var staying = await scene.OpenAsync(scene.Access.Token("jobs/other"));
-        await using var named = await scene.OpenAsync(scene.Door.Token(AccessScene.Database));
+        await using var named = await scene.OpenAsync(scene.ClientProxy.Token(AccessScene.Database));
 
         scene.Change(ItemScene.Private);
         await using var added = await scene.OpenAsync(scene.Access.Token("jobs/sync"));
@@ -90,7 +90,7 @@ public sealed class ItemChangeTests
         await scene.Access.UntilServedAsync("jobs/new");
         await staying.EchoAsync();
         await named.EchoAsync();
-        Assert.DoesNotContain("Revoked the registration", $"{scene.Door.Log}", StringComparison.Ordinal);
+        Assert.DoesNotContain("Revoked the registration", $"{scene.ClientProxy.Log}", StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 180_000)]
@@ -100,17 +100,17 @@ public sealed class ItemChangeTests
     public async Task Prefix_ReplacedByAnItem_FailsNoPermittedRequest_AndCutsTheOthers(bool isRelayed, bool isTunnelsNodeFirst)
     {
         await using var scene = await ItemScene.StartAsync(isRelayed, ItemScene.Prefix, (_, options) => options.Proxy.OpenEndpoints = []);
-        await using var named = await scene.OpenAsync(scene.Door.Token(AccessScene.Database));
-        await using var wildcard = await scene.OpenAsync(scene.Door.Token("acme-*"));
+        await using var named = await scene.OpenAsync(scene.ClientProxy.Token(AccessScene.Database));
+        await using var wildcard = await scene.OpenAsync(scene.ClientProxy.Token("acme-*"));
         var isOver = false;
-        var clients = WayIn.All.Select(way => new WayIn(scene.Access, way, scene.Door.Token(WayIn.EndpointOf(way)))).ToArray();
+        var clients = WayIn.All.Select(way => new WayIn(scene.Access, way, scene.ClientProxy.Token(WayIn.EndpointOf(way)))).ToArray();
         foreach (var client in clients)
             Assert.True(await client.TryConnectAsync() && await client.TryUseAsync());
         var load = Task.WhenAll(WayIn.All.Zip(clients, KeepUsingAsync));
 
         scene.Change(ItemScene.Private, isTunnelsNodeFirst, !isTunnelsNodeFirst);
         foreach (var way in WayIn.All)
-            Assert.True(await scene.Access.ServesAsync(way, scene.Door.Token(WayIn.EndpointOf(way))), way);
+            Assert.True(await scene.Access.ServesAsync(way, scene.ClientProxy.Token(WayIn.EndpointOf(way))), way);
         scene.Change(ItemScene.Private, !isTunnelsNodeFirst, isTunnelsNodeFirst);
 
         await wildcard.AssertCutAsync();
@@ -119,7 +119,7 @@ public sealed class ItemChangeTests
         await load;
         await named.EchoAsync();
         await scene.AssertNotPublicAsync();
-        Assert.DoesNotContain("Revoked the registration", $"{scene.Door.Log}", StringComparison.Ordinal);
+        Assert.DoesNotContain("Revoked the registration", $"{scene.ClientProxy.Log}", StringComparison.Ordinal);
 
         async Task KeepUsingAsync(string way, WayIn client)
         {
@@ -145,7 +145,7 @@ public sealed class ItemChangeTests
         scene.Change(ItemScene.Prefix);
 
         await anonymous.AssertCutAsync();
-        await scene.Door.Log.WaitForAsync("no longer has the item or rule that permitted acme-net", DoorScene.Patience);
+        await scene.ClientProxy.Log.WaitForAsync("no longer has the item or rule that permitted acme-net", ClientProxyScene.Patience);
         await using var again = await scene.ConnectAgentAsync(scene.PodToken("acme"));
         Assert.Null(await again.RegisterAsync(AccessScene.Database));
     }
@@ -155,7 +155,7 @@ public sealed class ItemChangeTests
     {
         await using var scene = await ItemScene.StartAsync(isRelayed: false);
         await using var account = await scene.OpenAsync(scene.Access.Token("jobs/sync"));
-        await using var named = await scene.OpenAsync(scene.Door.Token(AccessScene.Database));
+        await using var named = await scene.OpenAsync(scene.ClientProxy.Token(AccessScene.Database));
 
         foreach (var (jwks, client) in new[] { (Accounts.Set(scene.KeyOf("acme"), scene.KeyOf("rival")), "jobs/first"), ("{cut off", "jobs/second") })
         {
@@ -168,7 +168,7 @@ public sealed class ItemChangeTests
 
         await account.AssertCutAsync();
         await named.AssertCutAsync();
-        await scene.Door.Log.WaitForAsync("no longer has the key that signed the token", DoorScene.Patience);
+        await scene.ClientProxy.Log.WaitForAsync("no longer has the key that signed the token", ClientProxyScene.Patience);
     }
 
     [Fact(Timeout = 180_000)]
@@ -177,7 +177,7 @@ public sealed class ItemChangeTests
         await using var scene = await ItemScene.StartAsync(isRelayed: false);
         await scene.Access.UntilServedAsync("jobs/sync");
         var reviewed = new TaskCompletionSource<string[]>(TaskCreationOptions.RunContinuationsAsynchronously);
-        scene.Door.Server.Get<OpenStreams>().Reviewed += (ids, _) => reviewed.TrySetResult([.. ids]);
+        scene.ClientProxy.Server.Get<OpenStreams>().Reviewed += (ids, _) => reviewed.TrySetResult([.. ids]);
 
         scene.Apply("acme", OnlyOther);
 

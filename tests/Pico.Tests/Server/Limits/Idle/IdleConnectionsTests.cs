@@ -53,7 +53,7 @@ public sealed class IdleConnectionsTests
     public void Connections_ThatTakeTimeToClose_AreNotClosedInExcess()
     {
         FillWithVisitors(closesAtOnce: false);
-        Assert.True(_ledger.TryTake(Floor.PipedStream, MemoryPriority.Stream, out var request));
+        Assert.True(_ledger.TryTake(Reservation.PipedStream, MemoryPriority.Stream, out var request));
 
         for (var next = 0; next < 100; next++)
             _idle.MakeRoom(request.Cost);
@@ -76,7 +76,7 @@ public sealed class IdleConnectionsTests
     }
 
     [Fact]
-    public void DistantClients_ThatDoNotUpload_TakeNoFloorsForTheirBuffers()
+    public void DistantClients_ThatDoNotUpload_TakeNoReservationsForTheirBuffers()
     {
         var pool = new ReceiveBufferPool(_ledger, _idle);
 
@@ -115,10 +115,10 @@ public sealed class IdleConnectionsTests
 
     private KeepAlive Visit(bool closesAtOnce = true)
     {
-        Assert.True(_ledger.TryTake(Floor.Connection, MemoryPriority.Connection, out var floor));
-        _idle.MakeRoom(floor.Cost);
+        Assert.True(_ledger.TryTake(Reservation.Connection, MemoryPriority.Connection, out var reservation));
+        _idle.MakeRoom(reservation.Cost);
         var connection = new KeepAlive(_ledger, _clock, socket: null, buffers: null);
-        connection.AddCost(floor.Cost);
+        connection.AddCost(reservation.Cost);
         if (closesAtOnce)
             connection.OnClose(Close);
         connection.EndRequest();
@@ -128,7 +128,7 @@ public sealed class IdleConnectionsTests
         void Close()
         {
             connection.Dispose();
-            floor.Release();
+            reservation.Release();
         }
     }
 }

@@ -6,10 +6,11 @@ public sealed class MemoryPlanTests
 {
     private const long MiB = 1024 * 1024;
 
-    private static readonly Floor[] Floors =
+    private static readonly Reservation[] Reservations =
     [
-        Floor.Connection, Floor.Connection + Floor.Tls, Floor.Http2, Floor.ForwardTunnel, Floor.SocketStream, Floor.PipedStream,
-        Floor.PipedStream + Floor.TlsRecords, Floor.RelayedStream, Floor.Http2Request, Floor.Http2Call,
+        Reservation.Connection, Reservation.Connection + Reservation.Tls, Reservation.Http2, Reservation.ForwardTunnel, Reservation.SocketStream,
+        Reservation.PipedStream,
+        Reservation.PipedStream + Reservation.TlsRecords, Reservation.RelayedStream, Reservation.Http2Request, Reservation.Http2Call,
     ];
 
     [Fact]
@@ -20,28 +21,28 @@ public sealed class MemoryPlanTests
         {
             var plan = new MemoryPlan(Heap: (long)Math.Pow(2, 24 + (random.NextDouble() * 16)), IsLimited: round % 2 == 0);
             var heap = plan.Windows + plan.LinkWindows + plan.Replays + plan.Uploads + plan.Blocks;
-            var places = (plan.Handshakes + plan.AdminConnections) * Floor.Agent.Total;
+            var places = (plan.Handshakes + plan.AdminConnections) * Reservation.Agent.Total;
 
-            Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + places + plan.Floors, plan.Limit - MiB, plan.Limit);
-            Assert.InRange(plan.HeapFloors, plan.Limit / 4, plan.Heap - heap);
+            Assert.InRange(plan.Program + heap + plan.ReceiveBuffers + plan.SendBuffers + places + plan.Reservations, plan.Limit - MiB, plan.Limit);
+            Assert.InRange(plan.HeapReservations, plan.Limit / 4, plan.Heap - heap);
         }
     }
 
     [Fact]
-    public void Ledger_UnderRandomArrivalsAndDepartures_StaysWithinItsFloors_AndAllReturns()
+    public void Ledger_UnderRandomArrivalsAndDepartures_StaysWithinItsReservations_AndAllReturns()
     {
         var random = TestSeed.CreateRandom();
         var ledger = Of(random.Next(64, 512) * MiB);
-        List<(Floor Floor, MemoryCharge Charge)> clients = [];
-        var (agents, refusals, held) = (0, 0, default(Floor));
+        List<(Reservation Reservation, MemoryCharge Charge)> clients = [];
+        var (agents, refusals, held) = (0, 0, default(Reservation));
         for (var step = 0; step < 100_000; step++)
         {
-            var floor = Floors[random.Next(Floors.Length)];
+            var reservation = Reservations[random.Next(Reservations.Length)];
             switch (random.Next(20))
             {
-                case < 11 when ledger.TryTake(floor, (MemoryPriority)random.Next(2), out var charge):
-                    clients.Add((floor, charge));
-                    held += floor;
+                case < 11 when ledger.TryTake(reservation, (MemoryPriority)random.Next(2), out var charge):
+                    clients.Add((reservation, charge));
+                    held += reservation;
                     break;
                 case < 11:
                     refusals++;
@@ -58,8 +59,8 @@ public sealed class MemoryPlanTests
                     break;
             }
 
-            Assert.InRange(held.Heap + held.Native + (agents * (Floor.Agent.Heap + Floor.Agent.Native)), 0, ledger.Plan.Floors);
-            Assert.InRange(held.Heap + (agents * Floor.Agent.Heap), 0, ledger.Plan.HeapFloors);
+            Assert.InRange(held.Heap + held.Native + (agents * (Reservation.Agent.Heap + Reservation.Agent.Native)), 0, ledger.Plan.Reservations);
+            Assert.InRange(held.Heap + (agents * Reservation.Agent.Heap), 0, ledger.Plan.HeapReservations);
         }
 
         while (clients.Count > 0)
@@ -71,10 +72,10 @@ public sealed class MemoryPlanTests
 
         void Leave(int index)
         {
-            var (floor, charge) = clients[index];
+            var (reservation, charge) = clients[index];
             charge.Release();
             charge.Release();
-            held += new Floor(-floor.Heap, -floor.Native);
+            held += new Reservation(-reservation.Heap, -reservation.Native);
             clients.RemoveAt(index);
         }
     }
@@ -86,9 +87,9 @@ public sealed class MemoryPlanTests
         var ledger = Of(2048 * MiB);
         Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
 
-        Fill(ledger, Floor.PipedStream, MemoryPriority.Stream);
+        Fill(ledger, Reservation.PipedStream, MemoryPriority.Stream);
 
-        Assert.InRange(Fill(ledger, Floor.Connection, MemoryPriority.Connection), 400, 500);
+        Assert.InRange(Fill(ledger, Reservation.Connection, MemoryPriority.Connection), 400, 500);
         Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
     }
 
@@ -98,7 +99,7 @@ public sealed class MemoryPlanTests
         const int Agents = 2000;
         var ledger = Of(1024 * MiB);
         Assert.All(Enumerable.Range(0, Agents), _ => Assert.True(ledger.TryTakeAgent()));
-        FillToLastTenth(ledger, Floor.Connection);
+        FillToLastTenth(ledger, Reservation.Connection);
         var before = ledger.LimitOf(MemoryPriority.Connection);
 
         Assert.All(Enumerable.Range(0, Agents / 2), _ => Assert.True(ledger.TryTakeAgent()));
@@ -107,7 +108,7 @@ public sealed class MemoryPlanTests
     }
 
     [Fact]
-    public void ReceiveBuffers_HaveTheirPartAndHalfOfTheFreeFloors_WhichClientsThenLack()
+    public void ReceiveBuffers_HaveTheirPartAndHalfOfTheFreeReservations_WhichClientsThenLack()
     {
         var ledger = Of(1024 * MiB);
         Assert.Equal(ledger.Plan.ReceiveBuffers + (ledger.LastTenth / 2), ledger.RoomForBuffers);
@@ -128,7 +129,7 @@ public sealed class MemoryPlanTests
         Assert.InRange(ledger.HeldByClients, ledger.LastTenth - MiB, ledger.LastTenth + 1);
         ledger.RecordUploads(0);
 
-        Fill(ledger, Floor.Http2Call, MemoryPriority.Stream);
+        Fill(ledger, Reservation.Http2Call, MemoryPriority.Stream);
         Assert.InRange(ledger.RoomForUploads, ledger.Plan.Uploads, ledger.Plan.Uploads + MiB);
     }
 
@@ -136,11 +137,11 @@ public sealed class MemoryPlanTests
     public void Pools_TakeAQuarterAtMost_AndOnlyWhatClientsLeave()
     {
         var ledger = Of(1024 * MiB);
-        var quarter = ledger.Plan.Floors / 4;
+        var quarter = ledger.Plan.Reservations / 4;
 
         Assert.False(ledger.TryChangePools(quarter + 1));
         Assert.True(ledger.TryChangePools(quarter));
-        FillToLastTenth(ledger, Floor.Connection);
+        FillToLastTenth(ledger, Reservation.Connection);
 
         Assert.Equal(ledger.LimitOf(MemoryPriority.Connection), ledger.HeldByClients + ledger.HeldByPools + ledger.RoomForPools);
         Assert.False(ledger.TryChangePools(1));
@@ -152,12 +153,14 @@ public sealed class MemoryPlanTests
     [Fact]
     public void OneGiB_AdmitsWhatTheManualSays()
     {
-        var (tls, tlsStream) = (Floor.Connection + Floor.Tls, Floor.PipedStream + Floor.TlsRecords);
-        Floor[][] kinds =
+        var (tls, tlsStream) = (Reservation.Connection + Reservation.Tls, Reservation.PipedStream + Reservation.TlsRecords);
+        Reservation[][] kinds =
         [
-            [Floor.RelayedStream], [Floor.Connection, Floor.SocketStream], [Floor.Connection, Floor.PipedStream], [tls, tlsStream],
-            [Floor.Connection], [tls], [Floor.Connection, Floor.Http2], [tls, Floor.Http2], [Floor.Http2Request], [Floor.Http2Call],
-            [Floor.Connection, Floor.ForwardTunnel], [tls, Floor.ForwardTunnel],
+            [Reservation.RelayedStream], [Reservation.Connection, Reservation.SocketStream], [Reservation.Connection, Reservation.PipedStream],
+            [tls, tlsStream],
+            [Reservation.Connection], [tls], [Reservation.Connection, Reservation.Http2], [tls, Reservation.Http2], [Reservation.Http2Request],
+            [Reservation.Http2Call],
+            [Reservation.Connection, Reservation.ForwardTunnel], [tls, Reservation.ForwardTunnel],
         ];
 
         var counts = kinds.Select(static kind => FillToLastTenth(Of(1024 * MiB), kind) / 100 * 100);
@@ -166,23 +169,23 @@ public sealed class MemoryPlanTests
     }
 
     [Fact]
-    public void SmallestUsefulLimit_LeavesHalfOfWhatTheEmptyServerDoesToFloors() => Assert.InRange(Of(128 * MiB).Plan.Floors, 44 * MiB, 64 * MiB);
+    public void SmallestUsefulLimit_LeavesHalfOfWhatTheEmptyServerDoesToReservations() => Assert.InRange(Of(128 * MiB).Plan.Reservations, 44 * MiB, 64 * MiB);
 
     private static MemoryLedger Of(long limit) => new(new(limit / 4 * 3, IsLimited: true));
 
     // That is what one endpoint gets.
-    private static int FillToLastTenth(MemoryLedger ledger, params Floor[] floors)
+    private static int FillToLastTenth(MemoryLedger ledger, params Reservation[] reservations)
     {
         var count = 0;
-        while (ledger.HeldByWork <= ledger.LastTenth && floors.All(floor => ledger.TryTake(floor, MemoryPriority.Stream, out _)))
+        while (ledger.HeldByWork <= ledger.LastTenth && reservations.All(reservation => ledger.TryTake(reservation, MemoryPriority.Stream, out _)))
             count++;
         return count;
     }
 
-    private static int Fill(MemoryLedger ledger, Floor floor, MemoryPriority priority)
+    private static int Fill(MemoryLedger ledger, Reservation reservation, MemoryPriority priority)
     {
         var count = 0;
-        while (ledger.TryTake(floor, priority, out _))
+        while (ledger.TryTake(reservation, priority, out _))
             count++;
         return count;
     }

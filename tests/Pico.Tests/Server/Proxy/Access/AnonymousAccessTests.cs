@@ -145,7 +145,7 @@ public sealed class AnonymousAccessTests
             "open port" => Passes(CallerOf(TcpEntrance.OwnPort, origin, new() { Port = PortClients.Port("db") with { Open = true } })),
             "open endpoint" => Passes(CallerOf(TcpEntrance.Forward, origin), "published"),
             "certificate" => Passes(CallerOf(TcpEntrance.Forward, origin, new() { HasCertificate = true })),
-            _ => Passes(CallerOf(TcpEntrance.Door, origin) with { Token = VerifiedToken.Anonymous with { Identity = "job" } }),
+            _ => Passes(CallerOf(TcpEntrance.ClientProxy, origin) with { Token = VerifiedToken.Anonymous with { Identity = "job" } }),
         };
 
         bool Passes(TcpCaller caller, string endpointId = "db") => Decide(server, caller, endpointId, EndpointPolicy.None).Error == ProxyError.None;

@@ -159,7 +159,7 @@ public sealed class FullServerTests
         Assert.Equal("200", await running.OutcomeAsync(1));
     }
 
-    private static async Task<DoorCaller> VisitAsync(ExchangeScene scene)
+    private static async Task<ClientProxyCaller> VisitAsync(ExchangeScene scene)
     {
         var (client, _) = await scene.ConnectAsync();
         await client.SendAsync(Head("GET /"));

@@ -48,13 +48,13 @@ public sealed class AnsweredStreamsTests
     }
 
     [Fact(Timeout = 60_000)]
-    public async Task AdmittedStream_ThatItsClientLeavesOpen_HoldsAFloorUntilKestrelForgetsIt()
+    public async Task AdmittedStream_ThatItsClientLeavesOpen_HoldsAReservationUntilKestrelForgetsIt()
     {
         var ledger = new MemoryLedger(new(Heap: 96 << 20, IsLimited: true));
 
         new AnsweredStreams(ledger, _clock).KeepAdmitted();
 
-        Assert.Equal(ledger.Plan.CostOf(Floor.AnsweredStream), ledger.HeldByClients);
+        Assert.Equal(ledger.Plan.CostOf(Reservation.AnsweredStream), ledger.HeldByClients);
         _clock.Advance(AnsweredStreams.KeptFor);
         await Eventually.TrueAsync(() => ledger.HeldByClients == 0, "the floor is returned");
     }

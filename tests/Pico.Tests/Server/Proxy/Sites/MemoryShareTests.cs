@@ -10,7 +10,7 @@ using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Proxy.Sites;
 
-/// <summary>Each entrance takes its floor, is refused where that does not fit, and gives it back.</summary>
+/// <summary>Each entrance takes its reservation, is refused where that does not fit, and gives it back.</summary>
 public sealed class MemoryShareTests
 {
     private static readonly byte[] Request = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: big-quick\r\n\r\n");
@@ -77,7 +77,7 @@ public sealed class MemoryShareTests
         Assert.True(ledger.TryTake(new(Heap: 0, Native: ledger.LastTenth + 1), MemoryPriority.Connection, out _));
         // These leave the late forwarders room for about two more.
         var memory = scene.OfClients.Get<MemoryShare>();
-        Assert.True(memory.TryTakeForForwarder(new(Heap: 0, Native: (left / 5) - (2 * Floor.ForwardTunnel.Total)), out _, out _));
+        Assert.True(memory.TryTakeForForwarder(new(Heap: 0, Native: (left / 5) - (2 * Reservation.ForwardTunnel.Total)), out _, out _));
 
         for (var count = 0; count < 3; count++)
         {
@@ -92,7 +92,7 @@ public sealed class MemoryShareTests
         await using var scene = await StartAsync(servers: 1);
         var (ledger, memory) = (scene.OfClients.Get<MemoryLedger>(), scene.OfClients.Get<MemoryShare>());
 
-        while (memory.TryTakeForForwarder(Floor.ForwardTunnel, out _, out _))
+        while (memory.TryTakeForForwarder(Reservation.ForwardTunnel, out _, out _))
             Assert.InRange(ledger.HeldByClients, 0, ledger.LimitOf(MemoryPriority.Stream));
 
         await using var client = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
@@ -127,7 +127,7 @@ public sealed class MemoryShareTests
         var (server, ledger) = (scene.OfClients, scene.OfClients.Get<MemoryLedger>());
         await using var kept = await ConnectAsync(server.Server.ProxyAddress.Port);
         await AskAsync(kept, "HTTP/1.1 200");
-        await Eventually.TrueAsync(() => ledger.HeldByPools == ledger.Plan.CostOf(servers == 1 ? Floor.IdleStream : Floor.RelayedStream));
+        await Eventually.TrueAsync(() => ledger.HeldByPools == ledger.Plan.CostOf(servers == 1 ? Reservation.IdleStream : Reservation.RelayedStream));
         await Eventually.TrueAsync(() => HeldByStreams(server, "big-quick") == 0);
         var left = ledger.LimitOf(MemoryPriority.Connection) - ledger.HeldByClients - ledger.HeldByPools;
         var memory = server.Get<MemoryShare>();
@@ -161,7 +161,7 @@ public sealed class MemoryShareTests
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Floors_OfEveryEntrance_ReturnWhenTheirClientsLeave()
+    public async Task Reservations_OfEveryEntrance_ReturnWhenTheirClientsLeave()
     {
         await using var scene = await StartAsync(servers: 2);
         var proxy = scene.OfClients.Server.ProxyAddress;
@@ -176,9 +176,9 @@ public sealed class MemoryShareTests
             await http2.GetStringAsync($"http://{proxy}/", Stop);
 
             var plan = scene.OfClients.Get<MemoryLedger>().Plan;
-            var ofClients = plan.CostOf(Floor.RelayedStream) + plan.CostOf(Floor.Connection) + plan.CostOf(Floor.SocketStream);
+            var ofClients = plan.CostOf(Reservation.RelayedStream) + plan.CostOf(Reservation.Connection) + plan.CostOf(Reservation.SocketStream);
             Assert.Equal(ofClients, HeldByStreams(scene.OfClients, "big-db"));
-            Assert.Equal(2 * plan.CostOf(Floor.RelayedStream), HeldByStreams(scene.OfAgents, "big-db"));
+            Assert.Equal(2 * plan.CostOf(Reservation.RelayedStream), HeldByStreams(scene.OfAgents, "big-db"));
         }
 
         await Eventually.TrueAsync(() => scene.OfClients.Get<MemoryLedger>() is { HeldByWork: 0, Newcomers.Memory: 0 });

@@ -32,7 +32,7 @@ public sealed partial class TcpOutcomesTests
         await Assert.ThrowsAsync<IOException>(() => before.ExpectAsync("x"));
         for (var i = 0; i < 4; i++)
             await AssertTurnedAwayAsync(port);
-        await AssertTurnedAwayAtTheDoorAsync(scene, scene.Account());
+        await AssertTurnedAwayAtTheClientProxyAsync(scene, scene.Account());
 
         const string Reason =
             "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so 5 connections to acme-db were refused.";
@@ -68,7 +68,7 @@ public sealed partial class TcpOutcomesTests
         await AssertRefusedAsync(scanner, new CutNotice(LegScene.Endpoint, CutCause.NodeStopped, 1).ToOpen());
         await using var unlisted = await ForwarderAsync(scene, scene.Account("stranger"));
         await AssertRefusedAsync(unlisted, new CutNotice(LegScene.Endpoint, CutCause.AgentLost, 1).ToOpen());
-        await AssertTurnedAwayAtTheDoorAsync(scene, "no-token");
+        await AssertTurnedAwayAtTheClientProxyAsync(scene, "no-token");
         await Eventually.TrueAsync(async () => await scene.ConnectionsAsync(0) is []);
 
         await AssertCountsAsync(scene, Failures, "");
@@ -235,7 +235,7 @@ public sealed partial class TcpOutcomesTests
     private static Task<StreamException> AssertRefusedAsync(TestAgent forwarder, StreamOpen open) =>
         Assert.ThrowsAsync<StreamException>(() => forwarder.Tunnel.OpenAsync(open, Stop).AsTask());
 
-    private static async Task AssertTurnedAwayAtTheDoorAsync(LegScene scene, string password)
+    private static async Task AssertTurnedAwayAtTheClientProxyAsync(LegScene scene, string password)
     {
         var login = Convert.ToBase64String(Encoding.ASCII.GetBytes($"{LegScene.Endpoint}:{password}"));
         await using var client = await ConnectAsync(scene.Nodes[1].Server.ProxyAddress.Port);
