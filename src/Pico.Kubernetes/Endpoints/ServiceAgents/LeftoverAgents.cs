@@ -12,6 +12,7 @@ namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 /// Removes agents that a restore from backup has left without their PicoEndpoint, since they would go on exposing its Service: (1) Deployments,
 /// with their ServiceAccounts and budgets; (2) ReplicaSets and pods, which a backup restores as objects of their own.
 /// None is adopted, because their selectors hold the old UID. A resource that wants agents gets new ones.
+/// Services are adopted instead, because they hold the ports.
 /// </summary>
 internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view, ApiVersion version, ILogger logger)
 {

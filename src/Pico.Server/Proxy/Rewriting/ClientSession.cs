@@ -11,6 +11,7 @@ namespace Pico.Server.Proxy.Rewriting;
 ///   header   the service's "mcp-session-id: abc" is the client's "abc~KEY"   a value without a key is hashed to an agent
 ///   address  the client's address is hashed to an agent
 /// </code>
+/// A gossiped table would grow with the number of clients, and could arrive after a client's second request.
 /// </summary>
 /// <remarks>A session survives the replacement of all nodes. In return, a client can choose among the agents that it has used before.</remarks>
 internal sealed class ClientSession(SessionRule rule, EndpointUpstreams endpoint, IPAddress? client)
