@@ -47,10 +47,10 @@ internal sealed class KeyRivals
 
     private static Holder HolderOf(WorkloadClusterTerms terms) =>
         new(terms.Issuer, terms.Issuer.Tokens, [.. (terms.Keys?.Current ?? []).Select(key => key.Thumbprint)])
-    {
-        IsSuspended = terms.Resource.Spec.IsSuspended,
-        HasMistakes = terms.Problems.Count > 0,
-    };
+        {
+            IsSuspended = terms.Resource.Spec.IsSuspended,
+            HasMistakes = terms.Problems.Count > 0,
+        };
 
     private static string ExplainWinner(Holder rival) =>
         $"{rival} has the same key and takes precedence, so its rules apply to all agents with that key. {Remedy}";
