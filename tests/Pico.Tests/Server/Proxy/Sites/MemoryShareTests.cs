@@ -56,6 +56,23 @@ public sealed class MemoryShareTests
     }
 
     [Fact(Timeout = 120_000)]
+    public async Task Endpoint_BesideIdleConnectionsThatCannotGiveWayYet_LeavesRoomForAnother()
+    {
+        await using var scene = await StartAsync(servers: 1);
+        var (ledger, memory) = (scene.OfClients.Get<MemoryLedger>(), scene.OfClients.Get<MemoryShare>());
+        var database = scene.Routes.Endpoints.Single(endpoint => endpoint.EndpointId == "big-db");
+        Assert.True(ledger.TryTake(new(Heap: 0, Native: ledger.LastTenth / 2), MemoryPriority.Connection, out var recent));
+        ledger.RecordIdle(default, new(recent.Cost, Buffers: 0, IsClosing: false));
+
+        while (memory.TryTakeFor(database, Reservation.RelayedStream, ofConnection: 0, out _))
+            Stop.ThrowIfCancellationRequested();
+
+        Assert.True(ledger.HeldByClients > ledger.LastTenth);
+        await using var other = await ConnectAsync(scene.OfClients.Server.ProxyAddress.Port);
+        await AskAsync(other, "HTTP/1.1 200");
+    }
+
+    [Fact(Timeout = 120_000)]
     public async Task Forwarder_AtAFullServer_GetsItsTunnel_SinceItMayWantToResume()
     {
         await using var scene = await StartAsync(servers: 1);
