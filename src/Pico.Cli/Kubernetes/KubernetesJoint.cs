@@ -52,12 +52,16 @@ internal static partial class KubernetesJoint
             };
         }
 
+        var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
         if (kubernetes.IsDiscovering)
-            server.Cluster.Discovery = new KubernetesNodes(access, kubernetes, loggers, time);
+        {
+            var query = new ServerPodsQuery(home, kubernetes.Selector, kubernetes.Service);
+            server.Cluster.Discovery = new ServerPods(access, query, loggers, time) { Instance = kubernetes.PodUid, Evicts = kubernetes.EvictsUnreachable };
+        }
+
         server.WhenWatchFails = cancellationToken => access.WhenWatchFailsAsync(time, cancellationToken);
         server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
         server.Upstream.PlatformToken = access.ReadTokenAsync;
-        var home = kubernetes.Namespace.Length > 0 ? kubernetes.Namespace : access.Namespace;
         server.Upstream.Auth.WorkloadClusterSource = new WorkloadClusterResources(access, home, loggers, time);
         EndpointClaims? claims = null;
         if (hasAccounts || hasServices)

@@ -56,26 +56,6 @@ public sealed class KubeAccess : IDisposable
     /// <summary>The bearer token that requests to the API server carry now; null if they carry none.</summary>
     public Task<string?> ReadTokenAsync(CancellationToken cancellationToken) => Client.ReadTokenAsync(cancellationToken);
 
-    /// <summary>
-    /// Evicts a pod. False if it is not let go now, as by a PodDisruptionBudget, or gone already. Throws what keeps it from being asked, in words that say which permission is missing.
-    /// </summary>
-    /// <param name="namespace">Its namespace.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="uid">Its UID: another pod of that name is left alone.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    public async Task<bool> EvictAsync(string @namespace, string name, string uid, CancellationToken cancellationToken)
-    {
-        var version = await Client.GetVersionAsync(cancellationToken);
-        try
-        {
-            return await Client.EvictAsync(new ObjectKey(@namespace, name), uid, version, cancellationToken);
-        }
-        catch (KubeApiException e) when (e.IsForbidden)
-        {
-            throw new IOException($"it needs permission to create pods/eviction in the namespace {@namespace}: {e.Message}", e);
-        }
-    }
-
     /// <summary>Follows a ConfigMap until this is disposed of. The kubelet needs up to two minutes to bring a change into a pod's files.</summary>
     /// <param name="namespace">Its namespace.</param>
     /// <param name="name">Its name.</param>

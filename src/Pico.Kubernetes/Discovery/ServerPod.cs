@@ -1,39 +1,22 @@
 using System.Net;
 using k8s.Models;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Discovery;
 
-/// <summary>A pod behind the servers' headless Service.</summary>
-/// <param name="Name">The pod's name, which is the node's ID.</param>
-/// <param name="Uid">Its UID: one life of the node is one UID.</param>
-/// <param name="Addresses">Its addresses, of both families where it has them; empty until it has one.</param>
-/// <param name="NodeName">The machine it runs on; empty until it is scheduled.</param>
-/// <param name="Zone">The zone of that machine (<c>topology.kubernetes.io/zone</c>); empty where it cannot be read.</param>
-/// <param name="IsTerminating">True once it is being deleted or evicted; it may still drain.</param>
-public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress> Addresses, string NodeName, string Zone, bool IsTerminating)
+/// <summary>Reads a pod behind the servers' headless Service as a node. The pod's name is the node's ID, and its UID the node's place.</summary>
+internal static class ServerPod
 {
-    /// <summary>Its <c>deletionTimestamp</c> and <c>deletionGracePeriodSeconds</c>; null unless it is being deleted. Both can be shortened.</summary>
-    public (DateTimeOffset Deadline, TimeSpan GracePeriod)? Deletion { get; init; }
-
-    /// <summary>True if its condition <c>Ready</c> is true, and the selector still matches it.</summary>
-    public bool IsReady { get; init; }
-
-    /// <summary>Its label <c>pod-template-hash</c>; empty unless a Deployment has made it.</summary>
-    public string Revision { get; init; } = "";
-
-    /// <summary>The name of its Deployment. For another kind of pod, its <c>generateName</c>, or empty.</summary>
-    public string Workload { get; init; } = "";
-
-    /// <summary>Null if the pod's life is over: it has come to its end, and never comes back under this UID.</summary>
-    internal static ServerPod? Of(V1Pod pod) => HasEnded(pod) && !MayRun(pod) ? null : new ServerPod(
+    /// <summary>Returns the node without its zone. Null if the pod has come to its end, and never comes back under this UID.</summary>
+    public static DiscoveredNode? Read(V1Pod pod) => HasEnded(pod) && !MayRun(pod) ? null : new DiscoveredNode(
         pod.Metadata.Name,
         pod.Metadata.Uid,
         [.. (pod.Status?.PodIPs ?? []).Select(i => i.Ip).Append(pod.Status?.PodIP).Where(i => !string.IsNullOrEmpty(i)).Distinct().Select(i => IPAddress.Parse(i!))],
-        pod.Spec?.NodeName ?? "",
-        "",
-        pod.Metadata.DeletionTimestamp is not null || HasEnded(pod))
+        Zone: "",
+        IsLeaving: pod.Metadata.DeletionTimestamp is not null || HasEnded(pod))
     {
-        Deletion = pod.Metadata.DeletionTimestamp is { } deadline
+        Machine = pod.Spec?.NodeName ?? "",
+        Removal = pod.Metadata.DeletionTimestamp is { } deadline
             ? (deadline.ToUniversalTime(), TimeSpan.FromSeconds(pod.Metadata.DeletionGracePeriodSeconds ?? 0))
             : null,
         IsReady = pod.Status?.Conditions?.Any(static condition => condition is { Type: "Ready", Status: "True" }) == true,
@@ -41,10 +24,9 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
         Workload = WorkloadOf(pod),
     };
 
-    /// <summary>True if nothing that an observer is told differs.</summary>
-    internal bool IsSameAs(ServerPod other) =>
-        Uid == other.Uid && NodeName == other.NodeName && Zone == other.Zone && IsTerminating == other.IsTerminating && Deletion == other.Deletion
-        && IsReady == other.IsReady && Revision == other.Revision && Workload == other.Workload && Addresses.SequenceEqual(other.Addresses);
+    /// <summary>Compares by value, including the addresses.</summary>
+    public static bool AreSame(DiscoveredNode one, DiscoveredNode other) =>
+        one with { Addresses = other.Addresses } == other && one.Addresses.SequenceEqual(other.Addresses);
 
     private static string RevisionOf(V1Pod pod) => pod.GetLabel("pod-template-hash") ?? "";
 
@@ -60,23 +42,4 @@ public sealed record ServerPod(string Name, string Uid, IReadOnlyList<IPAddress>
 
     // A kubelet that evicts a pod, or shuts its machine down, may say Failed before it ends the containers (before Kubernetes 1.22 always, and without their statuses): they drain until then.
     private static bool MayRun(V1Pod pod) => pod.Status.ContainerStatuses is not { Count: > 0 } containers || containers.Any(c => c.State?.Running is not null);
-}
-
-/// <summary>Is told what becomes of the servers' pods, one call at a time.</summary>
-public interface IServerPodObserver
-{
-    /// <summary>The pod is new, or changed.</summary>
-    void OnPod(ServerPod pod);
-
-    /// <summary>The pod is gone for good: deleted, come to its end, or replaced by another of the same name. Never said of pods that are merely out of sight.</summary>
-    void OnGone(ServerPod pod);
-
-    /// <summary>The pods of the first list, without their zones, which can be slow to read. Each is also reported by <see cref="OnPod"/> afterwards.</summary>
-    void OnFirstList(IReadOnlyList<ServerPod> pods);
-
-    /// <summary>All pods of a full list have been reported: at the start, and after each failure of the watch.</summary>
-    void OnListed();
-
-    /// <summary>The watch has failed, so what was reported may be stale until <see cref="OnListed"/>. This call may overlap the others.</summary>
-    void OnWatchFailed();
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Model;
 
 namespace Pico.Kubernetes.Discovery;
 
@@ -12,7 +13,7 @@ namespace Pico.Kubernetes.Discovery;
 /// each change to the observer, with the zone if it is readable. (4) Confirm by name that a vanished pod is gone, because a relabelled pod still
 /// runs. If the API is unavailable or forbidden, report only that, and keep retrying.
 /// </summary>
-public sealed partial class ServerPods
+public sealed partial class ServerPods : INodeDiscovery
 {
     private const string ZoneLabel = "topology.kubernetes.io/zone";
 
@@ -23,7 +24,7 @@ public sealed partial class ServerPods
 
     // By machine; a machine does not change its zone.
     private readonly Dictionary<string, string> _zones = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, ServerPod> _told = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DiscoveredNode> _told = new(StringComparer.Ordinal);
 
     // The UIDs of reported pods that the watch no longer shows. No event says when such a pod is deleted.
     private readonly HashSet<string> _unwatched = [];
@@ -43,18 +44,43 @@ public sealed partial class ServerPods
         _time = time;
     }
 
-    /// <summary>Tells <paramref name="observer"/> until <paramref name="stop"/>.</summary>
-    public async Task RunAsync(IServerPodObserver observer, CancellationToken stop)
+    /// <inheritdoc/>
+    public string Instance { get; init; } = "";
+
+    /// <inheritdoc/>
+    public bool Evicts { get; init; }
+
+    /// <inheritdoc/>
+    public async Task<bool> EvictAsync(DiscoveredNode node, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        var version = await _client.GetVersionAsync(cancellationToken);
+        try
+        {
+            // With the UID, another pod of that name is left alone.
+            return await _client.EvictAsync(new ObjectKey(_query.Namespace, node.NodeId), node.Instance, version, cancellationToken);
+        }
+        catch (KubeApiException e) when (e.IsForbidden)
+        {
+            throw new IOException($"it needs permission to create pods/eviction in the namespace {_query.Namespace}: {e.Message}", e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task RunAsync(INodeObserver observer, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(observer);
+        // A run that follows a fault reports every pod again.
+        _told.Clear();
+        _unwatched.Clear();
         try
         {
             var selector = _query.Selector.Length > 0 ? _query.Selector : await SelectorAsync(observer, stop); // 1.
-            var changed = Channel.CreateUnbounded<(ServerPod? Before, ServerPod? After)>(new UnboundedChannelOptions { SingleReader = true });
-            var store = new ObjectStore<ServerPod>();
+            var changed = Channel.CreateUnbounded<(DiscoveredNode? Before, DiscoveredNode? After)>(new UnboundedChannelOptions { SingleReader = true });
+            var store = new ObjectStore<DiscoveredNode>();
             store.Changed += (_, before, after) => changed.Writer.TryWrite((before, after));
-            var informer = new Informer<V1Pod, ServerPod>( // 2.
-                _client, ResourceTypes.Pods, new ListQuery(_query.Namespace, LabelSelector: selector), ServerPod.Of, store, _time, _logger,
+            var informer = new Informer<V1Pod, DiscoveredNode>( // 2.
+                _client, ResourceTypes.Pods, new ListQuery(_query.Namespace, LabelSelector: selector), ServerPod.Read, store, _time, _logger,
                 _ => observer.OnWatchFailed()) // not through the channel, whose reader may be waiting for the API server
             {
                 OnListed = () => changed.Writer.TryWrite((null, null)),
@@ -64,7 +90,10 @@ public sealed partial class ServerPods
             try
             {
                 await informer.Synced.WaitAsync(end.Token);
-                observer.OnFirstList(store.All());
+                // Zones can be slow to read, so the first list goes without them. Each pod is then reported again.
+                foreach (var pod in store.All())
+                    observer.OnNode(pod);
+                observer.OnListed();
                 await TellAsync(changed.Reader, observer, end.Token);
             }
             finally
@@ -80,7 +109,7 @@ public sealed partial class ServerPods
         }
     }
 
-    private async Task<string> SelectorAsync(IServerPodObserver observer, CancellationToken stop)
+    private async Task<string> SelectorAsync(INodeObserver observer, CancellationToken stop)
     {
         var asking = KubeRetries.Asking.Pipeline(_time, (e, _) =>
         {
@@ -102,58 +131,58 @@ public sealed partial class ServerPods
     }
 
     // 3. and 4. A change without any pod marks the end of a list.
-    private async Task TellAsync(ChannelReader<(ServerPod? Before, ServerPod? After)> changed, IServerPodObserver observer, CancellationToken stop)
+    private async Task TellAsync(ChannelReader<(DiscoveredNode? Before, DiscoveredNode? After)> changed, INodeObserver observer, CancellationToken stop)
     {
         await foreach (var (before, after) in changed.ReadAllAsync(stop))
         {
             if (before is null && after is null)
                 observer.OnListed();
-            if (before is not null && before.Uid != after?.Uid && _told.ContainsKey(before.Uid))
-                await ConfirmAsync(before.Uid, observer, stop);
+            if (before is not null && before.Instance != after?.Instance && _told.ContainsKey(before.Instance))
+                await ConfirmAsync(before.Instance, observer, stop);
             if (after is null)
                 continue;
-            _unwatched.Remove(after.Uid);
-            var pod = after with { Zone = await ZoneAsync(after.NodeName, stop) };
-            if (_told.TryGetValue(pod.Uid, out var known) && known.IsSameAs(pod))
+            _unwatched.Remove(after.Instance);
+            var pod = after with { Zone = await ZoneAsync(after.Machine, stop) };
+            if (_told.TryGetValue(pod.Instance, out var known) && ServerPod.AreSame(known, pod))
                 continue;
-            _told[pod.Uid] = pod;
-            observer.OnPod(pod);
+            _told[pod.Instance] = pod;
+            observer.OnNode(pod);
         }
     }
 
     // The pods that were relabelled earlier are checked too, so that they do not pile up.
-    private async Task ConfirmAsync(string vanished, IServerPodObserver observer, CancellationToken stop)
+    private async Task ConfirmAsync(string vanished, INodeObserver observer, CancellationToken stop)
     {
         // If the pod was only relabelled, no event will say when it stops being ready.
         if (_told[vanished].IsReady)
-            observer.OnPod(_told[vanished] = _told[vanished] with { IsReady = false });
+            observer.OnNode(_told[vanished] = _told[vanished] with { IsReady = false });
         string[] uids = [vanished, .. _unwatched];
         _unwatched.Clear();
         foreach (var pod in uids.Select(uid => _told[uid]))
         {
             if (!await IsGoneAsync(pod, stop))
             {
-                _unwatched.Add(pod.Uid);
+                _unwatched.Add(pod.Instance);
                 continue;
             }
 
-            _told.Remove(pod.Uid);
-            if (!_told.Values.Any(other => other.NodeName == pod.NodeName))
-                _zones.Remove(pod.NodeName);
+            _told.Remove(pod.Instance);
+            if (!_told.Values.Any(other => other.Machine == pod.Machine))
+                _zones.Remove(pod.Machine);
             observer.OnGone(pod);
         }
     }
 
     // The answer is the API server's present state (no resourceVersion is asked for). A name's next pod has another UID. Until there is an answer, nothing is said of anybody.
-    private async Task<bool> IsGoneAsync(ServerPod pod, CancellationToken stop)
+    private async Task<bool> IsGoneAsync(DiscoveredNode pod, CancellationToken stop)
     {
         var confirming = KubeRetries.Confirming.Pipeline(_time, (e, _) => LogNotConfirmed(
-            pod.Name, e is KubeApiException { IsForbidden: true } ? $"it needs permission to list pods: {e.Message}" : e.Message));
+            pod.NodeId, e is KubeApiException { IsForbidden: true } ? $"it needs permission to list pods: {e.Message}" : e.Message));
         return await confirming.ExecuteAsync(
             async token =>
             {
-                var page = await _client.ListAsync(ResourceTypes.Pods, ListQuery.ForName(_query.Namespace, pod.Name), 1, "", token);
-                return page.Items.Select(ServerPod.Of).All(p => p?.Uid != pod.Uid);
+                var page = await _client.ListAsync(ResourceTypes.Pods, ListQuery.ForName(_query.Namespace, pod.NodeId), 1, "", token);
+                return page.Items.Select(ServerPod.Read).All(p => p?.Instance != pod.Instance);
             },
             stop);
     }

@@ -1,4 +1,4 @@
-using Pico.Server.Cluster.Discovery;
+using Pico.Model;
 
 namespace Pico.Server.Cluster;
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using Pico.Model;
 
 namespace Pico.Server.Cluster.Discovery;
 

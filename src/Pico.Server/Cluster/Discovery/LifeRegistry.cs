@@ -1,4 +1,5 @@
 using Pico.Gossip;
+using Pico.Model;
 
 namespace Pico.Server.Cluster.Discovery;
 

@@ -4,6 +4,7 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Pico.Core.Tasks;
 using Pico.Gossip;
+using Pico.Model;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Node;
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Pico.Core.Tasks;
 using Pico.Gossip;
+using Pico.Model;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Cluster.Routes;
 using Pico.Server.Node;

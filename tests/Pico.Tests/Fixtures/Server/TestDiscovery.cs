@@ -1,6 +1,6 @@
 using System.Net;
 using System.Threading.Channels;
-using Pico.Server.Cluster.Discovery;
+using Pico.Model;
 
 namespace Pico.Tests.Fixtures.Server;
 

@@ -4,17 +4,19 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Kubernetes.Discovery;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Watching;
+using Pico.Model;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Discovery;
 
-public sealed class DiscoveryTests : IServerPodObserver, IDisposable
+public sealed class DiscoveryTests : INodeObserver, IDisposable
 {
     private const string Pods = "/api/v1/namespaces/pico/pods/";
 
     private readonly FakeApiServer _api = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<string> _told = Channel.CreateUnbounded<string>();
+    private bool _isListed;
 
     [Fact]
     public async Task Pods_BehindTheService_AreTold_WithUidAddressAndZone()
@@ -313,7 +315,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
             _ => null,
         };
 
-        Assert.True(await Access().EvictAsync("pico", "server-0", "uid-a", TestContext.Current.CancellationToken));
+        Assert.True(await EvictAsync());
 
         Assert.Equal(
             $$$"""POST {"apiVersion":"{{{apiVersion}}}","deleteOptions":{"preconditions":{"uid":"uid-a"}},"kind":"Eviction","metadata":{"name":"server-0","namespace":"pico"}}""", asked);
@@ -334,7 +336,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     {
         _api.Intercept = r => r.Method == HttpMethod.Post ? FakeApiServer.Fail(answer, "no") : null;
 
-        Assert.False(await Access().EvictAsync("pico", "server-0", "uid-a", TestContext.Current.CancellationToken));
+        Assert.False(await EvictAsync());
     }
 
     [Fact]
@@ -344,8 +346,7 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
         _api.Intercept = static r => r.Method != HttpMethod.Post ? null : FakeApiServer.Json(
             new() { ["kind"] = "Status", ["status"] = "Failure", ["message"] = "more than one PodDisruptionBudget", ["code"] = 500 }, HttpStatusCode.Created);
 
-        var failure = await Assert.ThrowsAsync<KubeApiException>(
-            () => Access().EvictAsync("pico", "server-0", "uid-a", TestContext.Current.CancellationToken));
+        var failure = await Assert.ThrowsAsync<KubeApiException>(EvictAsync);
 
         Assert.Equal("more than one PodDisruptionBudget", failure.Message);
     }
@@ -355,25 +356,23 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     {
         _api.Intercept = static r => r.Method == HttpMethod.Post ? FakeApiServer.Fail(HttpStatusCode.Forbidden, "may not") : null;
 
-        var failure = await Assert.ThrowsAsync<IOException>(() => Access().EvictAsync("pico", "server-0", "uid-a", TestContext.Current.CancellationToken));
+        var failure = await Assert.ThrowsAsync<IOException>(EvictAsync);
 
         Assert.Contains("permission to create pods/eviction in the namespace pico", failure.Message, StringComparison.Ordinal);
     }
 
-    void IServerPodObserver.OnPod(ServerPod pod) =>
-        _told.Writer.TryWrite($"{pod.Name} {pod.Uid} {string.Join(' ', pod.Addresses)} zone={pod.Zone} {pod.IsTerminating}");
-
-    void IServerPodObserver.OnGone(ServerPod pod) => _told.Writer.TryWrite($"gone {pod.Name} {pod.Uid}");
-
-    void IServerPodObserver.OnFirstList(IReadOnlyList<ServerPod> pods)
+    // The first list has no zones, and its pods are reported again.
+    void INodeObserver.OnNode(DiscoveredNode node)
     {
+        if (_isListed)
+            _told.Writer.TryWrite($"{node.NodeId} {node.Instance} {string.Join(' ', node.Addresses)} zone={node.Zone} {node.IsLeaving}");
     }
 
-    void IServerPodObserver.OnListed()
-    {
-    }
+    void INodeObserver.OnGone(DiscoveredNode node) => _told.Writer.TryWrite($"gone {node.NodeId} {node.Instance}");
 
-    void IServerPodObserver.OnWatchFailed()
+    void INodeObserver.OnListed() => _isListed = true;
+
+    void INodeObserver.OnWatchFailed()
     {
     }
 
@@ -385,6 +384,9 @@ public sealed class DiscoveryTests : IServerPodObserver, IDisposable
     }
 
     private KubeAccess Access() => KubeAccess.Over(_api.Connect(PacedClock.Shared), "pico");
+
+    private Task<bool> EvictAsync() => new ServerPods(Access(), new("pico", "app=pico", ""), NullLoggerFactory.Instance, PacedClock.Shared)
+        .EvictAsync(new("server-0", "uid-a", [], Zone: "", IsLeaving: false), TestContext.Current.CancellationToken);
 
     private void Start(ServerPodsQuery? query = null)
     {

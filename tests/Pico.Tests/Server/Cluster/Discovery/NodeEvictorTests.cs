@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Pico.Gossip;
+using Pico.Model;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 using Pico.Tests.Fixtures.Server;

@@ -1,4 +1,5 @@
 using System.Net;
+using Pico.Model;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Cluster.Members;
 

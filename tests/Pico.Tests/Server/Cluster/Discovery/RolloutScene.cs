@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Cli.Kubernetes;
 using Pico.Kubernetes.Discovery;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Cluster.Discovery;
@@ -68,8 +67,10 @@ internal sealed class RolloutScene : IAsyncDisposable
                 options.Cluster.BindAddress = $"{AddressOf(name, blocked: false)}:{_gossipPort}";
                 options.Cluster.Key = _key;
                 options.Cluster.JoinTimeout = alone ? TimeSpan.FromMilliseconds(300) : TimeSpan.FromMinutes(5);
-                options.Cluster.Discovery = new KubernetesNodes(
-                    _access, new() { Selector = "release=pico", PodUid = $"uid-{name}" }, NullLoggerFactory.Instance, PacedClock.Shared);
+                options.Cluster.Discovery = new ServerPods(_access, new("pico", "release=pico", ""), NullLoggerFactory.Instance, PacedClock.Shared)
+                {
+                    Instance = $"uid-{name}",
+                };
                 configure?.Invoke(options);
             },
             Log);

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Pico.Server.Cluster.Discovery;
+namespace Pico.Model;
 
 /// <summary>
 /// Somebody outside of the cluster's gossip who knows its nodes, such as the Kubernetes API. It may be away at any time, for ever: then it tells nothing, and what it told stands.
@@ -47,7 +47,10 @@ public interface INodeObserver
 /// <param name="IsLeaving">It is about to end.</param>
 public sealed record DiscoveredNode(string NodeId, string Instance, IReadOnlyList<IPAddress> Addresses, string Zone, bool IsLeaving)
 {
-    /// <summary>When its place ends, and how long that is after its removal was asked for; null unless it is being removed.</summary>
+    /// <summary>The machine that it runs on; empty until it is scheduled.</summary>
+    public string Machine { get; init; } = "";
+
+    /// <summary>When its place ends, and how long that is after its removal was asked for; null unless it is being removed. Both can shorten.</summary>
     public (DateTimeOffset Deadline, TimeSpan GracePeriod)? Removal { get; init; }
 
     /// <summary>True if the platform counts it as ready, and so sends it traffic. A dead node may count as ready for a long time.</summary>
