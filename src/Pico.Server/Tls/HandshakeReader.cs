@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Pico.Tunnel;
+using Pico.Tunnel.Streams;
 using Pico.Tunnel.Tls;
 
 namespace Pico.Server.Tls;
@@ -10,7 +11,7 @@ namespace Pico.Server.Tls;
 /// The input under Kestrel's TLS, which keeps expensive handshake steps off the socket thread.
 /// If the port checks client certificates, handshake reads complete on the thread pool, as in <see cref="HandshakeStream"/>.
 /// </summary>
-internal sealed class HandshakeReader(PipeReader input) : PipeReader
+internal sealed class HandshakeReader(PipeReader input) : DelegatingPipeReader(input)
 {
     // RFC 8446, appendix B.
     private const byte ChangeCipherSpec = 20;
@@ -38,21 +39,11 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        var reading = _waitForTurn is { } waitForTurn ? ReadSecondFlightAsync(waitForTurn, cancellationToken) : input.ReadAsync(cancellationToken);
+        var reading = _waitForTurn is { } waitForTurn ? ReadSecondFlightAsync(waitForTurn, cancellationToken) : Inner.ReadAsync(cancellationToken);
         if (TracksEof)
             return TrackEofAsync(reading);
         return IsOver ? reading : EndOnPoolAsync(reading);
     }
-
-    public override bool TryRead(out ReadResult result) => input.TryRead(out result);
-
-    public override void AdvanceTo(SequencePosition consumed) => input.AdvanceTo(consumed);
-
-    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => input.AdvanceTo(consumed, examined);
-
-    public override void CancelPendingRead() => input.CancelPendingRead();
-
-    public override void Complete(Exception? exception = null) => input.Complete(exception);
 
     /// <summary>
     /// True if <paramref name="bytes"/> begin with a whole ClientHello record, false if with something else, and null if more bytes are needed.
@@ -92,11 +83,11 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
     private async ValueTask<ReadResult> ReadSecondFlightAsync(Func<CancellationToken, ValueTask> waitForTurn, CancellationToken cancellationToken)
     {
         _waitForTurn = null;
-        var result = await input.ReadAsync(cancellationToken);
+        var result = await Inner.ReadAsync(cancellationToken);
         while (IsHello(result.Buffer) is null && !result.IsCompleted && !result.IsCanceled)
         {
-            input.AdvanceTo(result.Buffer.Start, result.Buffer.End);
-            result = await input.ReadAsync(cancellationToken);
+            Inner.AdvanceTo(result.Buffer.Start, result.Buffer.End);
+            result = await Inner.ReadAsync(cancellationToken);
         }
 
         try
@@ -107,7 +98,7 @@ internal sealed class HandshakeReader(PipeReader input) : PipeReader
         }
         catch
         {
-            input.AdvanceTo(result.Buffer.Start); // nobody else would end this read
+            Inner.AdvanceTo(result.Buffer.Start); // nobody else would end this read
             throw;
         }
     }

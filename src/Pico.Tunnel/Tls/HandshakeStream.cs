@@ -8,7 +8,7 @@ namespace Pico.Tunnel.Tls;
 /// Validation can block on files or downloads, which would stall a shared socket thread.
 /// </summary>
 /// <param name="connection">The inner stream, which this instance owns.</param>
-public sealed class HandshakeStream(Stream connection) : AsyncStream
+public sealed class HandshakeStream(Stream connection) : DelegatingStream(connection)
 {
     private bool _isShaking;
 
@@ -27,31 +27,23 @@ public sealed class HandshakeStream(Stream connection) : AsyncStream
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _isShaking ? EndOnPoolAsync(connection.ReadAsync(buffer, cancellationToken)) : connection.ReadAsync(buffer, cancellationToken);
+        _isShaking ? EndOnPoolAsync(Inner.ReadAsync(buffer, cancellationToken)) : Inner.ReadAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         if (!_isShaking)
-            return connection.WriteAsync(buffer, cancellationToken);
+            return Inner.WriteAsync(buffer, cancellationToken);
         OnWrite?.Invoke(buffer.Length);
-        return new(EndOnPoolAsync(connection.WriteAsync(buffer, cancellationToken).AsTask()));
+        return new(EndOnPoolAsync(Inner.WriteAsync(buffer, cancellationToken).AsTask()));
     }
 
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) =>
-        _isShaking ? EndOnPoolAsync(connection.FlushAsync(cancellationToken)) : connection.FlushAsync(cancellationToken);
+        _isShaking ? EndOnPoolAsync(Inner.FlushAsync(cancellationToken)) : Inner.FlushAsync(cancellationToken);
 
     /// <summary>Supported because TLS writes the alert of a failed handshake synchronously.</summary>
-    public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
-
-    /// <inheritdoc/>
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-            connection.Dispose();
-        base.Dispose(disposing);
-    }
+    public override void Write(byte[] buffer, int offset, int count) => Inner.Write(buffer, offset, count);
 
     private static async ValueTask<int> EndOnPoolAsync(ValueTask<int> reading)
     {

@@ -11,7 +11,7 @@ namespace Pico.Tunnel.Tls;
 /// <see cref="System.Net.Security.SslStream"/> alone would peek, and then read 32 KiB. <see cref="BatchedTls"/> belongs above it.
 /// </summary>
 /// <param name="connection">The inner stream, which this instance owns.</param>
-public sealed class RecordStream(Stream connection) : AsyncStream
+public sealed class RecordStream(Stream connection) : DelegatingStream(connection)
 {
     private readonly RecordWriter _output = new(RecordWriter.WriterOf(connection));
 
@@ -32,15 +32,7 @@ public sealed class RecordStream(Stream connection) : AsyncStream
     public override Task FlushAsync(CancellationToken cancellationToken) => FinishWriteAsync(_output.FlushAsync(cancellationToken)).AsTask();
 
     /// <summary>Supported because TLS writes the alert of a failed handshake synchronously.</summary>
-    public override void Write(byte[] buffer, int offset, int count) => connection.Write(buffer, offset, count);
-
-    /// <inheritdoc/>
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-            connection.Dispose();
-        base.Dispose(disposing);
-    }
+    public override void Write(byte[] buffer, int offset, int count) => Inner.Write(buffer, offset, count);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     private async ValueTask FinishWriteAsync(ValueTask<FlushResult> writing)
@@ -63,7 +55,7 @@ public sealed class RecordStream(Stream connection) : AsyncStream
         var block = (_end < BlockPool.Small.MaxBufferSize ? BlockPool.Small : BlockPool.Large).Rent();
         try
         {
-            (_start, _end) = (0, await connection.ReadAsync(block.Memory, cancellationToken));
+            (_start, _end) = (0, await Inner.ReadAsync(block.Memory, cancellationToken));
         }
         catch
         {

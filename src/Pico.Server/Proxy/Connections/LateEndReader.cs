@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.Connections;
 
@@ -8,7 +9,7 @@ namespace Pico.Server.Proxy.Connections;
 /// Kestrel takes a body that arrives together with the client's FIN for a broken one, even if it is whole.
 /// </summary>
 /// <param name="input">The connection's input.</param>
-internal sealed class LateEndReader(PipeReader input) : PipeReader
+internal sealed class LateEndReader(PipeReader input) : DelegatingPipeReader(input)
 {
     private ReadResult _heldBack; // the last result, if its IsCompleted was hidden
     private bool _hasExaminedAll;
@@ -16,34 +17,25 @@ internal sealed class LateEndReader(PipeReader input) : PipeReader
     /// <inheritdoc/>
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        var reading = input.ReadAsync(cancellationToken);
+        var reading = Inner.ReadAsync(cancellationToken);
         return reading.IsCompletedSuccessfully ? new(HoldBackEnd(reading.Result)) : WaitAsync(reading);
     }
 
     /// <inheritdoc/>
     public override bool TryRead(out ReadResult result)
     {
-        var hasRead = input.TryRead(out result);
+        var hasRead = Inner.TryRead(out result);
         result = HoldBackEnd(result);
         return hasRead;
     }
-
-    /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _hasExaminedAll |= _heldBack.IsCompleted && _heldBack.Buffer.Slice(examined).IsEmpty;
         _heldBack = default;
-        input.AdvanceTo(consumed, examined);
+        Inner.AdvanceTo(consumed, examined);
     }
-
-    /// <inheritdoc/>
-    public override void CancelPendingRead() => input.CancelPendingRead();
-
-    /// <inheritdoc/>
-    public override void Complete(Exception? exception = null) => input.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> reading) => HoldBackEnd(await reading);

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.General;
 
@@ -11,7 +12,7 @@ namespace Pico.Server.Proxy.General;
 /// It rewrites only at a known request boundary. After a chunked body or an upgrade, boundaries are unknown until Kestrel has parsed another request.
 /// </summary>
 /// <param name="input">The connection's input, at the start of a request.</param>
-internal sealed class WsTargetReader(PipeReader input) : PipeReader
+internal sealed class WsTargetReader(PipeReader input) : DelegatingPipeReader(input)
 {
     private const long Unknown = -1;
 
@@ -44,22 +45,19 @@ internal sealed class WsTargetReader(PipeReader input) : PipeReader
     /// <inheritdoc/>
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
-        var reading = input.ReadAsync(cancellationToken);
+        var reading = Inner.ReadAsync(cancellationToken);
         return _toNextRequest == Unknown ? reading : reading.IsCompletedSuccessfully ? new(Lend(reading.Result)) : WaitAsync(reading);
     }
 
     /// <inheritdoc/>
     public override bool TryRead(out ReadResult result)
     {
-        if (!input.TryRead(out result))
+        if (!Inner.TryRead(out result))
             return false;
         if (_toNextRequest != Unknown)
             result = Lend(result);
         return true;
     }
-
-    /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
@@ -69,14 +67,8 @@ internal sealed class WsTargetReader(PipeReader input) : PipeReader
         if (!_lent.IsEmpty)
             _toNextRequest = Math.Max(_toNextRequest - _lent.Slice(0, consumed).Length, Unknown);
         (_lent, _isLentChanged) = (default, false);
-        input.AdvanceTo(consumed, examined);
+        Inner.AdvanceTo(consumed, examined);
     }
-
-    /// <inheritdoc/>
-    public override void CancelPendingRead() => input.CancelPendingRead();
-
-    /// <inheritdoc/>
-    public override void Complete(Exception? exception = null) => input.Complete(exception);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> WaitAsync(ValueTask<ReadResult> reading) => Lend(await reading);

@@ -1,12 +1,13 @@
 using System.Buffers;
 using Pico.Server.Proxy.Wire;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.General.H2c;
 
 /// <summary>
 /// A response's content in chunks, each read one, with the response's trailers at the end (RFC 9112 7.1). Kestrel makes chunks itself, but has no place for trailers in HTTP/1.1.
 /// </summary>
-internal sealed class ChunkedStream(Stream content, HttpResponseMessage response) : ReadOnlyStream(content)
+internal sealed class ChunkedStream(Stream content, HttpResponseMessage response) : DelegatingStream(content)
 {
     /// <summary>Four digits and the end of their line; leading zeros are allowed.</summary>
     private const int SizeLine = 6;

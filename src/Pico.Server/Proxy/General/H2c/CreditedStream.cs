@@ -7,26 +7,14 @@ namespace Pico.Server.Proxy.General.H2c;
 /// <summary>A response's body whose reads give its service credit. After an upgrade, it is also written.</summary>
 /// <param name="inner">The stream of .NET's client.</param>
 /// <param name="window">The response's window, which the caller disposes of.</param>
-internal sealed class CreditedStream(Stream inner, CallWindow window) : AsyncStream
+internal sealed class CreditedStream(Stream inner, CallWindow window) : DelegatingStream(inner)
 {
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        var count = await inner.ReadAsync(buffer, cancellationToken);
+        var count = await Inner.ReadAsync(buffer, cancellationToken);
         if (count > 0)
             window.RecordRead(count);
         return count;
-    }
-
-    public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        inner.WriteAsync(buffer, cancellationToken);
-
-    public override Task FlushAsync(CancellationToken cancellationToken) => inner.FlushAsync(cancellationToken);
-
-    protected override void Dispose(bool disposing)
-    {
-        if (disposing)
-            inner.Dispose();
-        base.Dispose(disposing);
     }
 }

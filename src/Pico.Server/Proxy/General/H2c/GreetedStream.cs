@@ -1,5 +1,6 @@
 using System.Buffers;
 using Pico.Tunnel;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.General.H2c;
 
@@ -7,7 +8,7 @@ namespace Pico.Server.Proxy.General.H2c;
 /// A connection on which the service has answered HTTP/2's preface. A service at its limit of connections closes a further one, or leaves it waiting.
 /// The preface shows that before a request is sent, so the request can still take another connection.
 /// </summary>
-internal sealed class GreetedStream(TunnelStream stream) : ReadOnlyStream(stream.AsStream())
+internal sealed class GreetedStream(TunnelStream stream) : DelegatingStream(stream.AsStream())
 {
     private const int FrameTypeOffset = 3;
     private const byte SettingsFrame = 4;
@@ -15,8 +16,6 @@ internal sealed class GreetedStream(TunnelStream stream) : ReadOnlyStream(stream
     private static readonly byte[] Preface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray();
 
     private int _bytesToSkip = Preface.Length; // .NET's client writes the preface too
-
-    public override bool CanWrite => true;
 
     /// <summary>Sends the preface. True if the service answers with SETTINGS, which stay unread.</summary>
     public static async Task<bool> TryGreetAsync(TunnelStream stream, CancellationToken cancellationToken)
@@ -27,8 +26,6 @@ internal sealed class GreetedStream(TunnelStream stream) : ReadOnlyStream(stream
         stream.Input.AdvanceTo(answer.Start);
         return isSettings;
     }
-
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => Inner.ReadAsync(buffer, cancellationToken);
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {

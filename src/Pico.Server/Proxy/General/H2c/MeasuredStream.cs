@@ -1,9 +1,10 @@
 using Pico.Server.Observing;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.General.H2c;
 
 /// <summary>A response's body that is as long as its head says, or fails. .NET's client leaves that check to others (RFC 9113 8.1.1).</summary>
-internal sealed class MeasuredStream(Stream inner, long? length, ExchangeClock clock, RequestWatch? watch) : ReadOnlyStream(inner)
+internal sealed class MeasuredStream(Stream inner, long? length, ExchangeClock clock, RequestWatch? watch) : DelegatingStream(inner)
 {
     private long _read;
 

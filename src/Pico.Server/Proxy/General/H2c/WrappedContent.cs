@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Pico.Server.Proxy.General.H2c;
 
-/// <summary>A response's content whose stream passes through others.</summary>
+/// <summary>A response's content whose stream passes through others. Disposing of a half-read HTTP/2 response notifies the service.</summary>
 /// <param name="inner">The content that .NET's client has made.</param>
 /// <param name="wrap">Returns a stream that owns the given one.</param>
 internal sealed class WrappedContent(HttpContent inner, Func<Stream, Stream> wrap) : HttpContent

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
+using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.General.Uploads;
 
@@ -10,7 +11,7 @@ namespace Pico.Server.Proxy.General.Uploads;
 /// <param name="input">The connection's bytes, beginning with the client's preface.</param>
 /// <param name="onData">Gets a frame's stream and length.</param>
 /// <param name="pace">Gets the bytes that were read since its last call. Reading continues when its task completes.</param>
-internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Func<long, Task>? pace = null) : PipeReader
+internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Func<long, Task>? pace = null) : DelegatingPipeReader(input)
 {
     private const int BytesPerTurn = 128 * 1024;
     private const int LongQueue = 64;
@@ -33,7 +34,7 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Fun
                 await Task.Yield();
         }
 
-        var read = await input.ReadAsync(cancellationToken);
+        var read = await Inner.ReadAsync(cancellationToken);
         _buffer = read.Buffer;
         return read;
     }
@@ -41,13 +42,10 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Fun
     /// <inheritdoc/>
     public override bool TryRead(out ReadResult result)
     {
-        var hasRead = input.TryRead(out result);
+        var hasRead = Inner.TryRead(out result);
         _buffer = result.Buffer;
         return hasRead;
     }
-
-    /// <inheritdoc/>
-    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     /// <inheritdoc/>
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
@@ -58,11 +56,8 @@ internal sealed class DataCounter(PipeReader input, Action<int, int> onData, Fun
             _frames.Scan(segment.Span);
         }
 
-        input.AdvanceTo(consumed, examined);
+        Inner.AdvanceTo(consumed, examined);
     }
-
-    /// <inheritdoc/>
-    public override void CancelPendingRead() => input.CancelPendingRead();
 
     /// <inheritdoc/>
     public override void Complete(Exception? exception = null)
