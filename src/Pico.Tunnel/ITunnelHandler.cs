@@ -18,7 +18,9 @@ public interface ITunnelHandler
     void OnRegister(TunnelConnection tunnel, Registration registration);
 
     /// <summary>The peer withdrew a registration. No new stream may be opened for it; streams that are open live on.</summary>
-    void OnDeregister(TunnelConnection tunnel, uint registrationId);
+    void OnDeregister(TunnelConnection tunnel, uint registrationId)
+    {
+    }
 
     /// <summary>
     /// The peer revoked an accepted registration and opens no more streams for it. Open streams continue. Called only on a side that registers
@@ -34,7 +36,9 @@ public interface ITunnelHandler
     }
 
     /// <summary>The peer will take no new streams; those that are open may finish. Called once at the most.</summary>
-    void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message);
+    void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
+    {
+    }
 
     /// <summary>
     /// The peer offers a new credential. An owner that announces <see cref="TunnelHello.TakesRenewals"/> answers by <see cref="TunnelConnection.Renewals"/>.

@@ -46,19 +46,7 @@ internal sealed class AdminClient : IDisposable
     public void Dispose() => _http.Dispose();
 
     /// <summary>Gives what a path answers. <paramref name="path"/> has its query; the node is added.</summary>
-    public async Task<JsonNode> GetAsync(string path, CancellationToken cancellationToken)
-    {
-        using var deadline = new Deadline(_settings.Timeout, cancellationToken);
-        try
-        {
-            using var response = await SendAsync(HttpMethod.Get, path, accept: null, deadline.Token);
-            return Parse(await response.Content.ReadTextAsync(deadline.Token), path);
-        }
-        catch (Exception e) when (Explain(e, path, deadline) is { } problem)
-        {
-            throw problem;
-        }
-    }
+    public Task<JsonNode> GetAsync(string path, CancellationToken cancellationToken) => SetAsync(path, query: "", cancellationToken);
 
     /// <summary>Asks for details that the caller can do without. Returns null if the request fails, or its answer cannot be read.</summary>
     public async Task<T?> TryGetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancellationToken)

@@ -15,9 +15,6 @@ namespace Pico.Tunnel.Transports;
 /// </summary>
 internal readonly record struct WebSocketFrame(WebSocketOpcode Opcode, bool IsFinal, bool IsMasked, uint Mask, long Length)
 {
-    /// <summary>The size of the longest header: two bytes, eight of length, four of mask.</summary>
-    public const int MaxHeader = 14;
-
     /// <summary>The greatest payload of a close, ping or pong.</summary>
     public const int MaxControlPayload = 125;
 

@@ -27,39 +27,29 @@ internal static class LinkConnection
     }
 
     /// <summary>Speaks TLS on it, as the side that dialled.</summary>
-    public static async Task<Stream> SecureAsync(NetworkStream connection, SslClientAuthenticationOptions options, CancellationToken cancellationToken)
-    {
-        var below = new HandshakeStream(new RecordStream(connection));
-        var secure = new SslStream(below, leaveInnerStreamOpen: false);
-        try
-        {
-            await below.RunAsync(() => secure.AuthenticateAsClientAsync(options, cancellationToken));
-            return new BatchedTls(secure);
-        }
-        catch
-        {
-            await secure.DisposeAsync();
-            throw;
-        }
-    }
+    public static Task<Stream> SecureAsync(NetworkStream connection, SslClientAuthenticationOptions options, CancellationToken cancellationToken) =>
+        SecureAsync(connection, secure => secure.AuthenticateAsClientAsync(options, cancellationToken));
 
     /// <summary>Speaks TLS on it, as the side that was dialled.</summary>
-    public static async Task<Stream> SecureAsync(NetworkStream connection, SslServerAuthenticationOptions options, CancellationToken cancellationToken)
-    {
-        var below = new HandshakeStream(new RecordStream(connection));
-        var secure = new SslStream(below, leaveInnerStreamOpen: false);
-        try
-        {
-            await below.RunAsync(() => secure.AuthenticateAsServerAsync(options, cancellationToken));
-            return new BatchedTls(secure);
-        }
-        catch
-        {
-            await secure.DisposeAsync();
-            throw;
-        }
-    }
+    public static Task<Stream> SecureAsync(NetworkStream connection, SslServerAuthenticationOptions options, CancellationToken cancellationToken) =>
+        SecureAsync(connection, secure => secure.AuthenticateAsServerAsync(options, cancellationToken));
 
     /// <summary>What logs call the reason for which a link has ended.</summary>
     public static string NameReason(TunnelEnd end) => TunnelRecord.NameReason(end, peer: "the other server", self: "this server");
+
+    private static async Task<Stream> SecureAsync(NetworkStream connection, Func<SslStream, Task> authenticate)
+    {
+        var below = new HandshakeStream(new RecordStream(connection));
+        var secure = new SslStream(below, leaveInnerStreamOpen: false);
+        try
+        {
+            await below.RunAsync(() => authenticate(secure));
+            return new BatchedTls(secure);
+        }
+        catch
+        {
+            await secure.DisposeAsync();
+            throw;
+        }
+    }
 }

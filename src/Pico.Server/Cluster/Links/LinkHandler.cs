@@ -37,18 +37,6 @@ internal sealed partial class LinkHandler(
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
         tunnel.AnswerRegistration(registration.Id, "Nothing can be registered on a peer link: agents connect to the upstream port.");
 
-    /// <inheritdoc/>
-    public void OnDeregister(TunnelConnection tunnel, uint registrationId)
-    {
-        // Nothing was ever registered.
-    }
-
-    /// <inheritdoc/>
-    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
-    {
-        // The other node is replacing its link. Open streams continue.
-    }
-
     private Task DispatchAsync(TunnelStream stream, StreamOpen open) => open.EndpointId switch
     {
         ResumeEndpointId => ResumeAsync(stream, open.ClientAddress?.ToString() ?? stream.Tunnel.RemoteAddress),

@@ -42,18 +42,6 @@ internal sealed partial class ForwardTunnelHandler(
     public void OnRegister(TunnelConnection tunnel, Registration registration) =>
         tunnel.AnswerRegistration(registration.Id, "Nothing can be registered here: agents connect to the upstream port.");
 
-    /// <inheritdoc/>
-    public void OnDeregister(TunnelConnection tunnel, uint registrationId)
-    {
-        // Nothing was ever registered.
-    }
-
-    /// <inheritdoc/>
-    public void OnGoAway(TunnelConnection tunnel, TunnelError reason, string message)
-    {
-        // The client opens no more streams. Open ones continue.
-    }
-
     private async Task ServeAsync(TunnelStream stream, StreamOpen open)
     {
         await using (stream)
