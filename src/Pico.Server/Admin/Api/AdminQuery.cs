@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Microsoft.AspNetCore.WebUtilities;
 
@@ -61,13 +60,14 @@ internal sealed class AdminQuery
         : int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) && limit is >= 1 and <= MaxLimit ? limit
         : throw QueryException.Of(AdminParameter.Limit.Name, value, $"a number from 1 to {MaxLimit}");
 
-    /// <summary>Where a former page ended; false without one.</summary>
-    public bool TryContinue([NotNullWhen(true)] out PageCursor? cursor)
+    /// <summary>Where the previous page ended; null for the first page.</summary>
+    /// <param name="sort">The order of this list.</param>
+    /// <param name="mismatch">The error for a token of another list or order.</param>
+    public PageCursor? Cursor(string sort, string mismatch)
     {
-        cursor = null;
         if (Text(AdminParameter.Continue) is not { } value)
-            return false;
-        cursor = PageCursor.TryParse(value) ?? throw QueryException.Of(AdminParameter.Continue.Name, value, "the continue token of a previous page");
-        return true;
+            return null;
+        var cursor = PageCursor.TryParse(value) ?? throw QueryException.Of(AdminParameter.Continue.Name, value, "the continue token of a previous page");
+        return cursor.Sort == sort ? cursor : throw new QueryException(mismatch);
     }
 }

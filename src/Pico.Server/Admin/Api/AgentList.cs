@@ -71,8 +71,7 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
     private StatusPage<AgentStatus> List(AdminQuery query, string? endpointId, Survey<List<TunnelStatus>> others)
     {
         var (search, customer, zone) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Customer), query.Text(AdminParameter.Zone));
-        if (query.TryContinue(out var after) && after.Sort != Sort)
-            throw new QueryException("The continue token is not valid for a list of agents.");
+        var after = query.Cursor(Sort, "The continue token is not valid for a list of agents.");
 
         var (selection, total) = (new PageSelection<AgentStatus>(query.Limit(), after), 0);
         // Agents choose their own IDs, so two customers' agents can share one. Group by customer too.

@@ -29,8 +29,7 @@ internal sealed class ConnectionList(OpenConnections open, PeerReports peers, En
     public async ValueTask<Func<AdminAnswer>> PrepareAsync(AdminQuery query, CancellationToken cancellationToken)
     {
         var limit = query.Limit();
-        if (query.TryContinue(out var after) && after.Sort != Sort)
-            throw new QueryException("The continue token is not valid for a list of connections.");
+        var after = query.Cursor(Sort, "The continue token is not valid for a list of connections.");
         if (query.Choice(AdminParameter.Scope) != "cluster")
             return () => AdminAnswer.Of(ListOwn(query, limit, after));
 

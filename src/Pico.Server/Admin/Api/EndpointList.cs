@@ -30,8 +30,7 @@ internal sealed class EndpointList(RouteTable routes, EndpointReporter endpoints
         var state = query.Choice(AdminParameter.State);
         var holder = query.Text(AdminParameter.Holder);
         var sort = query.Choice(AdminParameter.Sort) ?? (cluster is null ? "id" : OfflineFirst);
-        if (query.TryContinue(out var after) && after.Sort != sort)
-            throw new QueryException("The continue token was issued for a different sort order.");
+        var after = query.Cursor(sort, "The continue token was issued for a different sort order.");
         if (state == "offline" && cluster is null)
             throw new QueryException("state=offline requires scope=cluster.");
 

@@ -30,8 +30,7 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
     public StatusPage<TunnelStatus> List(AdminQuery query)
     {
         var (search, zone, endpoint) = (query.Text(AdminParameter.Search), query.Text(AdminParameter.Zone), query.Text(AdminParameter.Endpoint));
-        if (query.TryContinue(out var after) && after.Sort != Sort)
-            throw new QueryException("The continue token is not valid for a list of tunnels.");
+        var after = query.Cursor(Sort, "The continue token is not valid for a list of tunnels.");
         return List(query.Limit(), after, tunnel => (zone is null || tunnel.Connection.Remote.Zone == zone)
             && Serves(tunnel, endpoint)
             && (search is null || Has(tunnel, search)));

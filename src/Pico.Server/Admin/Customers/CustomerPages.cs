@@ -28,11 +28,10 @@ internal sealed class CustomerPages(CustomerReporter customers)
         var (state, cause) = (query.Choice(AdminParameter.CustomerState), query.Choice(AdminParameter.Cause));
         var labels = new LabelFilter(query.Text(AdminParameter.Selector));
         var sort = query.Choice(AdminParameter.CustomerSort) is { } asked and not "state" ? asked : ByState;
-        if (query.TryContinue(out var after) && after.Sort != sort)
-            throw new QueryException("The continue token is not valid for a list of customers in this sort order.");
+        var after = query.Cursor(sort, "The continue token is not valid for a list of customers in this sort order.");
 
         var selection = new PageSelection<CustomerStatus>(query.Limit(), after);
-        var named = cluster.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        var named = cluster.Catalog.Customers.All.Where(record => name is null || record.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
         foreach (var record in named.Where(record => labels.Matches(record.Labels)))
         {
             var customer = customers.Describe(record, cluster);
@@ -42,7 +41,7 @@ internal sealed class CustomerPages(CustomerReporter customers)
         }
 
         var (things, next) = selection.Take(sort);
-        return new(things, cluster.Customers.All.Count, next?.ToString()) { Matching = selection.Count, Unanswered = cluster.Others.Unanswered };
+        return new(things, cluster.Catalog.Customers.All.Count, next?.ToString()) { Matching = selection.Count, Unanswered = cluster.Others.Unanswered };
     }
 
     private static bool HasState(CustomerStatus customer, string? state) =>

@@ -51,7 +51,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     private CustomerFacts FactsOf(Customer customer, List<EndpointSnapshot> snapshots, ClusterView cluster) =>
         new(customer, cluster.Snapshot.PresenceOf(customer.Name), [.. snapshots.Select(FactsOf)])
         {
-            Problems = [.. cluster.Customers.ProblemsOf(customer)],
+            Problems = [.. cluster.Catalog.Customers.ProblemsOf(customer)],
             Troubles = [.. routes.Catalog.FindIdsLeftTo([customer]).SelectMany(cluster.Snapshot.TroublesOf)],
             NodeWithoutRecords = cluster.Snapshot.NodeWithoutRecords,
         };
@@ -72,7 +72,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     // The agents, traffic and outages of an ID that the customer has lost are its owner's.
     private EndpointSnapshot Snapshot(string endpointId, ClusterView cluster)
     {
-        if (cluster.DeclarationOf(endpointId) is { CustomersRival: not null } lost)
+        if (cluster.Catalog.Find(endpointId) is { CustomersRival: not null } lost)
             return endpoints.Snapshot(endpointId, traffic: null) with { Declaration = lost };
         if (routes.TryGet(endpointId, out var endpoint))
             return endpoints.Snapshot(endpoint, cluster);

@@ -13,9 +13,6 @@ internal sealed class OwnCustomers(AgentTunnels tunnels, EndpointCatalog catalog
     private readonly Lock _lock = new(); // makes removing a tunnel and adding its bytes to Ended atomic, so that counters never decrease
     private readonly Dictionary<string, Account> _accounts = []; // under _lock
 
-    /// <summary>True while this node has not read the records.</summary>
-    public bool AreAwaited => catalog.Customers.AwaitsList;
-
     /// <summary>Subscribes to events. Call once, before the server starts.</summary>
     public void Listen()
     {

@@ -49,7 +49,7 @@ internal sealed class CustomerMetrics
     }
 
     // A node that has not joined the cluster knows no routes, and would report every customer as offline.
-    private bool CanJudge => _lifecycle.IsReady && !_own.AreAwaited;
+    private bool CanJudge => _lifecycle.IsReady && !_customers.AwaitsList;
 
     private static KeyValuePair<string, object?> Customer(string name) => new("customer", name);
 
@@ -59,7 +59,7 @@ internal sealed class CustomerMetrics
         if (!CanJudge || _customers.All.Count == 0)
             return [];
         var view = _views.Alone();
-        return view.Customers.All.Where(static customer => customer.Endpoints.Count > 0).Select(customer => (customer.Name, _reporter.Assess(customer, view)));
+        return _customers.All.Where(static customer => customer.Endpoints.Count > 0).Select(customer => (customer.Name, _reporter.Assess(customer, view)));
     }
 
     private IEnumerable<Measurement<int>> MeasureStates()

@@ -31,7 +31,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         if (cluster is null)
             return new(endpoint, here, []);
 
-        var snapshot = new EndpointSnapshot(endpoint, here, [.. cluster.FiguresOf(id)]) { Declaration = cluster.DeclarationOf(id) };
+        var snapshot = new EndpointSnapshot(endpoint, here, [.. cluster.FiguresOf(id)]) { Declaration = cluster.Catalog.Find(id) };
         var unreachable = cluster.UnreachableServices.Find(endpoint);
         var byTunnels = unreachable is null ? null : new ServiceChange(unreachable.Since, unreachable.Error) { IsRetried = unreachable.IsRetried };
         // Reports list a customer's agents, so its verdict is by agent, and agrees with the controller's.
@@ -46,7 +46,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
     public EndpointSnapshot Snapshot(Outage outage, ClusterView cluster) =>
         new(Endpoint: null, Measure(outage.Id, endpoint: null, cluster.TrafficOf(outage)), [.. cluster.FiguresOf(outage.Id)])
         {
-            Declaration = cluster.DeclarationOf(outage.Id),
+            Declaration = cluster.Catalog.Find(outage.Id),
             Outage = outage,
         };
 

@@ -9,9 +9,6 @@ namespace Pico.Server.Admin.Status;
 internal sealed class StatusReporter(
     NodeReporter nodes, EndpointList endpoints, TunnelList tunnels, GossipReporter gossip, PortReporter ports, ProblemFinder problems, TimeProvider time)
 {
-    /// <inheritdoc cref="NodeReporter.NodeId"/>
-    public string NodeId => nodes.NodeId;
-
     /// <summary>The status of the cluster, or without <paramref name="cluster"/> of this node, with the endpoints that the query asks for.</summary>
     public ServerStatus Report(AdminQuery query, ClusterView? cluster)
     {

@@ -20,8 +20,7 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
     {
         var search = query.Text(AdminParameter.Search) ?? "";
         var state = query.Choice(AdminParameter.WorkloadClusterState);
-        if (query.TryContinue(out var after) && after.Sort != Sort)
-            throw new QueryException("The continue token is not valid for a list of workload clusters.");
+        var after = query.Cursor(Sort, "The continue token is not valid for a list of workload clusters.");
 
         var all = clusters.Assess(view.Others);
         var matching = all.Where(verdict => HasState(verdict.Health, state) && HasName(verdict.Name, search)).ToList();

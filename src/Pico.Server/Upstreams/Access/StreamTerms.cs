@@ -18,14 +18,11 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     /// <inheritdoc cref="EndpointDeclaration.AgentsEntry"/>
     public CustomerEndpoint? Entry => declaration.AgentsEntry;
 
-    /// <inheritdoc cref="EndpointDeclaration.IsClosed"/>
-    public bool IsClosed => declaration.IsClosed;
-
     /// <inheritdoc cref="EndpointDeclaration.Item"/>
     public WorkloadClusterItem? Item => declaration.Item;
 
-    /// <summary>Why the endpoint is closed; null unless it <see cref="IsClosed"/>. A customer's valid entry is closed only by a suspension.</summary>
-    public Withdrawal? Closure => this switch
+    /// <summary>Why the endpoint is closed; null if it is open. A customer's valid entry is closed only by a suspension.</summary>
+    public Withdrawal? Closure => declaration switch
     {
         { IsClosed: false } => null,
         { Item.IsSuspended: true } => Withdrawal.ClusterSuspended,
@@ -40,8 +37,8 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     /// <summary>Why no stream may pass <paramref name="upstream"/>, whoever its client is; null if one may.</summary>
     public Withdrawal? FindWithdrawal(Upstream upstream)
     {
-        if (IsClosed)
-            return Closure;
+        if (Closure is { } closure)
+            return closure;
         if (upstream is LocalUpstream local && local.HasLostRule(isReserved: declaration.ResourceNamespace is not null || Entry is not null))
             return Withdrawal.NoRule;
         // An agent that registered here with a customer's secret needed a matching entry. If none matches now, its permission was withdrawn.

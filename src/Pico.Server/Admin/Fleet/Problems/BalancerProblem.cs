@@ -41,7 +41,7 @@ internal static class BalancerProblem
         {
             "endpoint" => outage.Includes(problem.Name, view.OutageOf(problem.Name)),
             // An agent with a token can serve a customer's endpoints.
-            SiteId.Customer => view.IdsOfCustomer(problem.Name).Any(id => outage.Includes(id, view.OutageOf(id))),
+            SiteId.Customer => view.Catalog.IdsOfCustomer(problem.Name).Any(id => outage.Includes(id, view.OutageOf(id))),
             _ => false,
         };
     }
@@ -76,5 +76,5 @@ internal static class BalancerProblem
     }
 
     private static bool HasLostOwnAgent(ClusterView view, string endpointId) =>
-        view.DeclarationOf(endpointId).Customer is { } customer && view.Snapshot.PresenceOf(customer).LastSeen is not null;
+        view.Catalog.Find(endpointId).Customer is { } customer && view.Snapshot.PresenceOf(customer).LastSeen is not null;
 }

@@ -20,7 +20,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
     /// <summary>Sums up the cluster. <paramref name="unhealthy"/> are all endpoints that are not healthy.</summary>
     public ClusterSummary Summarize(ClusterView cluster, IReadOnlyList<NodeStatus> nodes, IReadOnlyList<EndpointSnapshot> unhealthy)
     {
-        var verdicts = cluster.Customers.All.Select(customer => (customer.Name, Health: customers.Assess(customer, cluster))).ToList();
+        var verdicts = cluster.Catalog.Customers.All.Select(customer => (customer.Name, Health: customers.Assess(customer, cluster))).ToList();
         var clusterVerdicts = workloadClusters.Assess(cluster.Others);
         var now = time.GetUtcNow();
         var workloads = new WorkloadClusterProblems(clusterVerdicts, cluster.Snapshot);
@@ -102,7 +102,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
     }
 
     private static IEnumerable<ClusterProblem> OfConnections(ClusterView cluster) => cluster.Snapshot.TroubledEndpoints
-        .Where(id => cluster.DeclarationOf(id).Customer is null && cluster.IsServed(id))
+        .Where(id => cluster.Catalog.Find(id).Customer is null && cluster.IsServed(id))
         .Select(id => Join("endpoint", id, cluster.WarningsOf(id)))
         .OfType<ClusterProblem>();
 

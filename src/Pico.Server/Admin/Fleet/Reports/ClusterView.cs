@@ -1,7 +1,6 @@
 using Pico.Model;
 using Pico.Server.Admin.Fleet.Problems;
 using Pico.Server.Auth.Catalog;
-using Pico.Server.Auth.Customers;
 using Pico.Server.Upstreams;
 
 namespace Pico.Server.Admin.Fleet.Reports;
@@ -29,8 +28,8 @@ internal sealed class ClusterView
     /// <summary>The other nodes' reports.</summary>
     public Survey<NodeReport> Others { get; }
 
-    /// <summary>The customers.</summary>
-    public ICustomerDirectory Customers => _routes.Catalog.Customers;
+    /// <summary>The owners of the endpoints.</summary>
+    public EndpointCatalog Catalog => _routes.Catalog;
 
     /// <summary>The services that no agent reaches.</summary>
     public UnreachableServices UnreachableServices { get; }
@@ -52,12 +51,6 @@ internal sealed class ClusterView
 
     /// <summary>The endpoint's health and traffic statistics from each peer node that reports them.</summary>
     public IEnumerable<EndpointAtNode> FiguresOf(string endpointId) => _figures[endpointId];
-
-    /// <inheritdoc cref="EndpointCatalog.Find"/>
-    public EndpointDeclaration DeclarationOf(string endpointId) => _routes.Catalog.Find(endpointId);
-
-    /// <inheritdoc cref="EndpointCatalog.IdsOfCustomer"/>
-    public IEnumerable<string> IdsOfCustomer(string name) => _routes.Catalog.IdsOfCustomer(name);
 
     private bool IsMissed(Outage outage) => !_routes.TryGet(outage.Id, out _) && !outage.IsAbandoned(_now);
 }

@@ -58,7 +58,7 @@ internal sealed class OwnReport(
         return new NodeReport(self.Id, self.ClientConnections ?? 0, self.RequestsInFlight ?? 0, [], [.. outages], customers.Presence())
         {
             IsReady = self.State == "ready",
-            AwaitsCustomers = customers.AreAwaited,
+            AwaitsCustomers = routes.Catalog.Customers.AwaitsList,
             Traffic = customers.Traffic(),
             Lists = setup.Lists.Snapshot(),
             Certificates = setup.Certificates.OfPorts(),
