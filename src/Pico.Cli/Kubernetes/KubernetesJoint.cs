@@ -60,8 +60,7 @@ internal static partial class KubernetesJoint
         }
 
         server.WhenWatchFails = cancellationToken => access.WhenWatchFailsAsync(time, cancellationToken);
-        server.Upstream.PlatformKeys = access.ReadIssuerKeysAsync;
-        server.Upstream.PlatformToken = access.ReadTokenAsync;
+        server.Upstream.Platform = new(access.ReadIssuerKeysAsync, access.ReadTokenAsync);
         server.Upstream.Auth.WorkloadClusterSource = new WorkloadClusterResources(access, home, loggers, time);
         EndpointClaims? claims = null;
         if (hasAccounts || hasServices)

@@ -6,6 +6,7 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Platform;
+using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 
@@ -30,7 +31,8 @@ internal sealed class AuthGates : IAsyncDisposable
         AnonymousOperators = new("admin", settings.AnonymousFrom.Admin, local);
         var takesAccounts = settings.ClientAudience.Length > 0;
         Proxy = new(settings.Proxy, "proxy.auth", time, logger) { LendsRevokedList = takesAccounts, Refusals = Refusals };
-        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.Platform, settings.ClientAudience)
+        Customers = new(settings.Upstream, time, logger);
+        Upstream = new(settings.Upstream, "upstream.auth", time, logger, settings.Issuers, settings.Platform, new(Customers, settings.ClientAudience))
         {
             CachesTokens = false,
             Refusals = Refusals,
@@ -39,14 +41,14 @@ internal sealed class AuthGates : IAsyncDisposable
         Controller = new(
             new(), "admin.controller-account", time, logger,
             settings.AdmitsController ? [IssuerOptions.OfThisCluster(AuthSettings.ControllerAudience)] : null, settings.Platform);
-        Catalog = new(Upstream.Customers, Upstream.Clusters, settings.Upstream.ClaimSource);
-        Accounts = takesAccounts ? new(settings, Proxy, Upstream, Catalog, time, logger) : null;
+        Catalog = new(Customers, Clusters, settings.Upstream.ClaimSource);
+        Accounts = takesAccounts ? new(settings, Proxy, Clusters, Catalog, time, logger) : null;
         Accounts?.Gate.Issuers.KeysChanged += Proxy.Review;
         OpenEndpoints = settings.OpenEndpoints.Count > 0 && EndpointPatterns.TryParse(settings.OpenEndpoints, out var open, out _) ? open : null;
         if (!takesAccounts)
         {
-            Upstream.Customers.EndpointChanged += WarnOfListedClients;
-            Upstream.Clusters.EndpointChanged += WarnOfListedClients;
+            Customers.EndpointChanged += WarnOfListedClients;
+            Clusters.EndpointChanged += WarnOfListedClients;
         }
 
         foreach (var gate in All)
@@ -61,6 +63,12 @@ internal sealed class AuthGates : IAsyncDisposable
 
     /// <summary>For agents.</summary>
     public TokenGate Upstream { get; }
+
+    /// <summary>The customers whose secrets the upstream port admits.</summary>
+    public CustomerStore Customers { get; }
+
+    /// <summary>The workload clusters whose ServiceAccounts it admits.</summary>
+    public WorkloadClusterStore Clusters => Upstream.Issuers.Clusters!;
 
     /// <summary>The owners of the endpoint IDs.</summary>
     public EndpointCatalog Catalog { get; }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -8,7 +9,6 @@ using Pico.Server.Auth.Customers;
 using Pico.Server.Auth.Issuers;
 using Pico.Server.Auth.Platform;
 using Pico.Server.Auth.Revocation;
-using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth;
 
@@ -18,6 +18,7 @@ internal sealed class TokenGate : IAsyncDisposable
     private static ReadOnlySpan<byte> Scheme => "Bearer "u8;
 
     private readonly IssuerSet _issuers;
+    private readonly CustomerStore? _customers; // only at the upstream port
     private readonly TokenCache _cache;
     private readonly TokenWarnings _warnings;
     private readonly ILogger _logger;
@@ -30,21 +31,21 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>Builds the gate; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public TokenGate(
         TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, IReadOnlyList<IssuerOptions>? issuers = null,
-        PlatformAccess? platform = null, string clientAudience = "")
+        PlatformAccess? platform = null, UpstreamAuth? agents = null)
     {
         _logger = logger;
         _prefix = prefix;
         _takesJwts = options.HasKeys || issuers is { Count: > 0 };
         IsEnabled = options.IsEnabled || _takesJwts;
-        Customers = new CustomerStore(options, time, logger);
-        Revoked = new RevokedList(options, prefix, Customers, time, logger);
-        Customers.Changed += Review;
-        Customers.Changed += () => _hadCustomers |= Customers.List.All.Count > 0;
+        _customers = agents?.Customers;
+        Revoked = new RevokedList(options, prefix, _customers, time, logger);
+        _customers?.Changed += Review;
+        _customers?.Changed += () => _hadCustomers |= _customers.All.Count > 0;
         Revoked.Changed += Review;
-        if (!IsEnabled && !Customers.IsEnabled)
+        if (!IsEnabled && !TakesSecrets)
             Revoked.Changed += () => WarnOfIdleList(prefix);
-        _issuers = new IssuerSet(options, issuers ?? [], platform, prefix, time, logger, clientAudience);
-        Clusters.AccessChanged += Review;
+        _issuers = new IssuerSet(options, issuers ?? [], platform, prefix, time, logger, agents);
+        _issuers.Clusters?.AccessChanged += Review;
         _issuers.KeysChanged += Review;
         _warnings = new TokenWarnings(prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
@@ -62,12 +63,6 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>False for a gate that verifies a token each time, so that nobody calls <see cref="Find"/>.</summary>
     public bool CachesTokens { get; init; } = true;
 
-    /// <summary>The customers whose secrets it admits. Only the upstream port has any.</summary>
-    public CustomerStore Customers { get; }
-
-    /// <summary>The workload clusters whose ServiceAccounts it admits. Only the upstream port has any.</summary>
-    public WorkloadClusterStore Clusters => _issuers.Clusters;
-
     /// <summary>The tokens that it refuses although they are valid.</summary>
     public RevokedList Revoked { get; }
 
@@ -75,13 +70,16 @@ internal sealed class TokenGate : IAsyncDisposable
     public IssuerSet Issuers => _issuers;
 
     /// <summary>True if a token that was verified can be withdrawn.</summary>
-    public bool CanWithdraw => Revoked.IsEnabled || Customers.IsEnabled || Clusters.IsEnabled;
+    public bool CanWithdraw => Revoked.IsEnabled || TakesSecrets || _issuers.Clusters is { IsEnabled: true };
 
     /// <summary>
     /// False while there are tokens to be verified and there never was a key, since no place that has them was reached yet. True when all were taken back: the node still serves the tunnels that are open.
     /// A customer counts as a key, because its agent can log in while the issuer is down.
     /// </summary>
     public bool HasKeys => !_takesJwts || _issuers.HasKeys || _hadCustomers;
+
+    [MemberNotNullWhen(true, nameof(_customers))]
+    private bool TakesSecrets => _customers is { IsEnabled: true };
 
     /// <summary>How often somebody was refused for that reason.</summary>
     public long Refused(TokenFailure failure) => Volatile.Read(ref _refused[(int)failure]);
@@ -97,7 +95,7 @@ internal sealed class TokenGate : IAsyncDisposable
     public Task StartAsync(CancellationToken cancellationToken)
     {
         Revoked.Start();
-        Customers.Start();
+        _customers?.Start();
         return _issuers.StartAsync(cancellationToken);
     }
 
@@ -131,7 +129,7 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>Why <paramref name="token"/>, which this gate has verified, no longer admits; null if it still does, its own expiry aside.</summary>
     public TokenResult? FindWithdrawal(VerifiedToken token) => Revoked.Has(token)
         ? TokenResult.Refused(TokenFailure.Revoked, $"the token {token.Fingerprint} was revoked") with { Holder = token }
-        : Customers.FindWithdrawal(token) ?? Clusters.FindWithdrawal(token);
+        : _customers?.FindWithdrawal(token) ?? _issuers.Clusters?.FindWithdrawal(token);
 
     /// <summary>Makes a watch that calls <paramref name="end"/> when the token that it follows is withdrawn. Null at a port without tokens.</summary>
     /// <param name="end">Ends what the token has open.</param>
@@ -184,7 +182,7 @@ internal sealed class TokenGate : IAsyncDisposable
     {
         _cache.Dispose();
         Revoked.Dispose();
-        Customers.Dispose();
+        _customers?.Dispose();
         return _issuers.DisposeAsync();
     }
 
@@ -197,13 +195,13 @@ internal sealed class TokenGate : IAsyncDisposable
             AuthLog.RevokedWithoutKeys(_logger, prefix);
     }
 
-    private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => Customers.IsEnabled
-        ? await Customers.VerifyAsync(secret, cancellationToken)
+    private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => TakesSecrets
+        ? await _customers.VerifyAsync(secret, cancellationToken)
         : TokenResult.Refused(TokenFailure.UnknownSecret, "the token is a customer's secret, but no PicoCustomers are configured for this port");
 
     private async ValueTask<TokenResult> VerifyJwtAsync(string token, TimeSpan keyWait, CancellationToken cancellationToken)
     {
-        if (!_takesJwts && Customers.IsEnabled && !Clusters.MayHaveResources)
+        if (!_takesJwts && TakesSecrets && _issuers.Clusters is not { MayHaveResources: true })
         {
             var failure = token.Length == 0 ? TokenFailure.Missing : TokenFailure.Malformed;
             return TokenResult.Refused(failure, "the token must be a customer's secret, as found in an invitation file");

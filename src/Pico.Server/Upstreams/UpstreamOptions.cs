@@ -49,12 +49,6 @@ public sealed class UpstreamOptions
     /// <summary><c>upstream.auth.unclaimed</c>.</summary>
     public UnclaimedPolicy Unclaimed { get; set; }
 
-    /// <summary>Gives the keys of the cluster that the server runs in, a JSON Web Key Set, for issuers that ask for them. Null: they have none.</summary>
-    public Func<CancellationToken, Task<string>>? PlatformKeys { get; set; }
-
-    /// <summary>Gives the bearer token with which <see cref="PlatformKeys"/> are read, or null. If they lack its key, its issuer is asked too.</summary>
-    public Func<CancellationToken, Task<string?>>? PlatformToken { get; set; }
-
-    /// <summary>Both together; null without <see cref="PlatformKeys"/>.</summary>
-    internal PlatformAccess? Platform => PlatformKeys is null ? null : new(PlatformKeys, PlatformToken);
+    /// <summary>Gives the keys of the cluster that the server runs in, for issuers that ask for them. Null: they have none.</summary>
+    public PlatformAccess? Platform { get; set; }
 }

@@ -82,7 +82,7 @@ public sealed partial class ArrowsTests
 
     [Theory]
     [InlineData("internal sealed class Page(CustomerStore customers);", "CustomerStore")]
-    [InlineData("var item = gates.Upstream.Clusters.FindItem(id);", "Upstream.Clusters")]
+    [InlineData("var item = gates.Clusters.FindItem(id);", "gates.Clusters")]
     [InlineData("var claim = catalog.ClaimSource.Find(id);", "ClaimSource")]
     public void FileOfAnotherRoom_ThatAsksASourceOfTheCatalog_IsFound(string code, string source) =>
         Assert.Contains($"Admin/Page.cs names {source}", FindSourceUses(new() { ["Admin/Page.cs"] = code }));
@@ -130,7 +130,7 @@ public sealed partial class ArrowsTests
     // The sources' types, and the members through which a file could reach them without naming a type.
     [GeneratedRegex(
         @"\b(CustomerStore|CustomerList|WorkloadClusterStore|IEndpointClaims|IIdRegistry|I?(Claim|Customer|WorkloadCluster)Source"
-        + @"|(Upstream|Issuers)\.(Customers|Clusters)|FindClaim|FindItem)\b")]
+        + @"|([gG]ates|Issuers)\.(Customers|Clusters)|FindClaim|FindItem)\b")]
     private static partial Regex CatalogSource();
 
     // Namespaces that are not needed do not compile, so each of these is a use.

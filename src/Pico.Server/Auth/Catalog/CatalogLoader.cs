@@ -24,7 +24,7 @@ internal sealed partial class CatalogLoader(AuthGates gates, RegistrationRule re
     /// <summary>Waits until all sources are known, or logs those that are late.</summary>
     public async Task WaitAsync(ILogger logger, CancellationToken cancellationToken)
     {
-        var (claims, customers, clusters) = (gates.Catalog.ClaimSource, gates.Upstream.Customers, gates.Upstream.Clusters);
+        var (claims, customers, clusters) = (gates.Catalog.ClaimSource, gates.Customers, gates.Clusters);
         Task?[] known = [claims?.Known, claims?.Registry?.Known, customers.IsEnabled ? customers.Known : null, clusters.Known];
         try
         {

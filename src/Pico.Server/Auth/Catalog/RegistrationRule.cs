@@ -107,9 +107,9 @@ internal sealed class RegistrationRule(AuthGates gates, UnclaimedPolicy unclaime
             return ExplainUnrecorded(endpointId, registry.Obstacle);
         if (registry.NamespacesOf(endpointId) is { } owners)
             return $"{Code}: endpoint {endpointId} belongs to {(owners.Count > 0 ? $"namespace {string.Join(", ", owners)}" : "no namespace")}";
-        if (!gates.Upstream.Clusters.IsKnown)
+        if (!gates.Clusters.IsKnown)
             return ExplainUnrecorded(endpointId, "it has not loaded the PicoWorkloadClusters");
-        if (!gates.Upstream.Clusters.Snapshot.Rules.IsForOtherNamespaces(endpointId, token.Namespace))
+        if (!gates.Clusters.Snapshot.Rules.IsForOtherNamespaces(endpointId, token.Namespace))
             return null;
         return $"{Code}: a workload cluster's rule gives endpoint {endpointId} to another namespace; "
             + $"to share it, an administrator runs: {registry.CommandFor(endpointId, token.Namespace)}";
@@ -130,7 +130,7 @@ internal sealed class RegistrationRule(AuthGates gates, UnclaimedPolicy unclaime
     // The answer depends on the customer's own record alone, so it does not show whether another customer has the ID.
     private string? AuthorizeCustomer(VerifiedToken token, string endpointId, EndpointProtocol protocol, EndpointDeclaration declared)
     {
-        var customers = gates.Upstream.Customers;
+        var customers = gates.Customers;
         if (customers.FindWithdrawal(token) is { } withdrawal)
             return $"{Code}: {withdrawal.Reason}";
         var own = customers.Find(token.Customer)?.Endpoints ?? [];

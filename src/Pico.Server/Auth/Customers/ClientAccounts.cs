@@ -5,6 +5,7 @@ using Pico.Server.Auth.Catalog;
 using Pico.Server.Auth.Claims;
 using Pico.Server.Auth.Inspecting;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.WorkloadClusters;
 
 namespace Pico.Server.Auth.Customers;
 
@@ -15,11 +16,12 @@ namespace Pico.Server.Auth.Customers;
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
 /// <param name="proxy">The proxy port's token verifier. Its revocation list and refusal counts cover ServiceAccounts too.</param>
-/// <param name="upstream">The upstream port's token verifier, which loads the customers and workload clusters.</param>
+/// <param name="clusters">Tells whether the workload clusters are loaded.</param>
 /// <param name="catalog">Lists each endpoint's clients.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">The log.</param>
-internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, TokenGate upstream, EndpointCatalog catalog, TimeProvider time, ILogger logger)
+internal sealed class ClientAccounts(
+    AuthSettings settings, TokenGate proxy, WorkloadClusterStore clusters, EndpointCatalog catalog, TimeProvider time, ILogger logger)
 {
     private static readonly TokenResult ClustersNotKnown =
         TokenResult.Refused(TokenFailure.CustomersNotKnown, "this server has not loaded the PicoWorkloadClusters yet");
@@ -69,9 +71,9 @@ internal sealed class ClientAccounts(AuthSettings settings, TokenGate proxy, Tok
 
     private TokenResult? FindWait()
     {
-        if (upstream.Customers.AwaitsList)
+        if (catalog.Customers.AwaitsList)
             return CustomerStore.NotKnown;
-        return upstream.Clusters.IsKnown ? null : ClustersNotKnown;
+        return clusters.IsKnown ? null : ClustersNotKnown;
     }
 
     private static bool Says(string authorization, Func<DecodedToken, bool> condition)

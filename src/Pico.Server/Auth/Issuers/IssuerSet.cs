@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Pico.Server.Auth.Keys;
@@ -20,7 +21,7 @@ internal sealed class IssuerSet : IAsyncDisposable
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
     public IssuerSet(
         TokenAuthOptions options, IReadOnlyList<IssuerOptions> named, PlatformAccess? platform, string prefix, TimeProvider time,
-        ILogger logger, string clientAudience = "")
+        ILogger logger, UpstreamAuth? agents = null)
     {
         var issuers = new List<ConfiguredIssuer>();
         if (options.HasKeys || named.Count == 0)
@@ -30,8 +31,9 @@ internal sealed class IssuerSet : IAsyncDisposable
 
         _issuers = [.. issuers];
         _time = time;
-        var port = new WorkloadClusterPort(AsksForTokens: options.IsEnabled || named.Count > 0, _issuers, options.ClockSkew, clientAudience);
-        Clusters = new(options.WorkloadClusterSource, port, time, logger); // 3
+        var asksForTokens = options.IsEnabled || named.Count > 0;
+        if (agents is not null) // 3
+            Clusters = new(options.WorkloadClusterSource, new(asksForTokens, _issuers, options.ClockSkew, agents.ClientAudience), time, logger);
         // Such a rule leaves its namespace to the rule for "*".
         foreach (var issuer in named)
         {
@@ -62,8 +64,8 @@ internal sealed class IssuerSet : IAsyncDisposable
     /// <summary>The issuers in the options.</summary>
     public IReadOnlyList<ConfiguredIssuer> Issuers => _issuers;
 
-    /// <summary>The issuers that are resources.</summary>
-    public WorkloadClusterStore Clusters { get; }
+    /// <summary>The issuers that are resources; null at all ports but the upstream port.</summary>
+    public WorkloadClusterStore? Clusters { get; }
 
     /// <summary>Another number whenever an issuer in the options has other keys.</summary>
     public int KeysVersion => Volatile.Read(ref _keysVersion);
@@ -72,7 +74,7 @@ internal sealed class IssuerSet : IAsyncDisposable
     /// True once some issuer had a key: another's that cannot be reached is no reason to serve nobody.
     /// Also true if there are only broken key files of workload clusters, since no fetch is worth waiting for then.
     /// </summary>
-    public bool HasKeys => Array.Exists(_issuers, static i => i.Keys.HadKeys) || Clusters.HadKeys || (HasWorkloadCluster && AllLackKeys);
+    public bool HasKeys => Array.Exists(_issuers, static i => i.Keys.HadKeys) || Clusters is { HadKeys: true } || (HasWorkloadCluster && AllLackKeys);
 
     private bool HasWorkloadCluster => Array.Exists(_issuers, static i => i.IsWorkloadCluster);
 
@@ -99,7 +101,7 @@ internal sealed class IssuerSet : IAsyncDisposable
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        Clusters.Start();
+        Clusters?.Start();
         foreach (var issuer in _issuers.Where(static i => i.IsWorkloadCluster))
             issuer.Keys.StartInBackground();
         await Task.WhenAll(_issuers.Where(static i => !i.IsWorkloadCluster).Select(i => i.Keys.StartAsync(cancellationToken)));
@@ -117,8 +119,8 @@ internal sealed class IssuerSet : IAsyncDisposable
     {
         if (!TokenVerifier.TryParse(token, out var parsed, out var malformed))
             return malformed;
-        var awaitsResources = !Clusters.IsKnown && WorkloadClusterIndex.CouldAccept(parsed); // read first, since the list may arrive meanwhile
-        var tried = (KeysVersion, Clusters.Snapshot);
+        var awaitsResources = Clusters?.IsKnown == false && WorkloadClusterIndex.CouldAccept(parsed); // read first, since the list may arrive meanwhile
+        var tried = (KeysVersion, Clusters?.Snapshot);
         var result = await TryVerifyAsync(parsed);
         if (result.IsValid)
             return result;
@@ -130,7 +132,7 @@ internal sealed class IssuerSet : IAsyncDisposable
         {
             await foreach (var _ in Task.WhenEach(sources.SelectMany(keys => keys.RefreshForUnknownKey(parsed.Issuer))).WithCancellation(either.Token))
             {
-                var current = (KeysVersion, Clusters.Snapshot);
+                var current = (KeysVersion, Clusters?.Snapshot);
                 if (current == tried)
                     continue;
                 tried = current;
@@ -160,7 +162,8 @@ internal sealed class IssuerSet : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await Clusters.DisposeAsync();
+        if (Clusters is not null)
+            await Clusters.DisposeAsync();
         foreach (var issuer in _issuers)
             await issuer.Keys.DisposeAsync();
     }
@@ -182,23 +185,25 @@ internal sealed class IssuerSet : IAsyncDisposable
             failure = failure is { } other ? MoreTelling(other, result) : result;
         }
 
-        if (!Clusters.MayHaveResources || !WorkloadClusterIndex.CouldAccept(token))
+        if (!ConcernsResources(token))
             return failure!.Value;
         var ofResources = await Clusters.Snapshot.Index.VerifyAsync(token);
         return ofResources.IsValid ? ofResources : MoreTelling(failure!.Value, ofResources);
     }
 
+    [MemberNotNullWhen(true, nameof(Clusters))]
+    private bool ConcernsResources(JsonWebToken token) => Clusters is { MayHaveResources: true } && WorkloadClusterIndex.CouldAccept(token);
+
     private IEnumerable<TokenKeys> FindKeysToRefresh(JsonWebToken token, TokenResult refusal)
     {
-        var concernsResources = Clusters.MayHaveResources && WorkloadClusterIndex.CouldAccept(token);
         // Any resource's URL can publish another issuer's new key. That must not keep the key's owner from fetching it.
-        var mayBeAnothers = concernsResources && refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
+        var mayBeAnothers = ConcernsResources(token) && refusal.Failure is TokenFailure.Issuer or TokenFailure.Audience;
         if (!refusal.IsKeyMissing && !mayBeAnothers)
             return [];
         var configured = _issuers.Union(FindPossibleFallbacks(token.Issuer))
             .Where(issuer => issuer.Rules.AcceptsIssuer(token.Issuer))
             .Select(static issuer => issuer.Keys);
-        return concernsResources ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
+        return ConcernsResources(token) ? configured.Concat(Clusters.Snapshot.Index.UrlsOf(token.Issuer)) : configured;
     }
 
     // After a rotation, a local issuer may have to reload its keys before they verify the server's own token again.

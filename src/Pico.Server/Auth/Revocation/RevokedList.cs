@@ -12,7 +12,7 @@ internal sealed partial class RevokedList : IDisposable
 {
     private readonly RevokedFeed _feed;
     private readonly ListFile? _file;
-    private readonly CustomerStore _customers;
+    private readonly CustomerStore? _customers;
     private readonly string _prefix;
     private readonly ILogger _logger;
     private readonly Lock _lock = new();
@@ -25,7 +25,7 @@ internal sealed partial class RevokedList : IDisposable
     private volatile string? _undecodable;
 
     /// <summary>Reads nothing yet; <paramref name="prefix"/> is the options' prefix, such as <c>upstream.auth</c>.</summary>
-    public RevokedList(TokenAuthOptions options, string prefix, CustomerStore customers, TimeProvider time, ILogger logger)
+    public RevokedList(TokenAuthOptions options, string prefix, CustomerStore? customers, TimeProvider time, ILogger logger)
     {
         (_feed, _prefix, _customers, _logger) = (options.RevokedFeed, prefix, customers, logger);
         // A file that is removed keeps its last content: an accident must not let anybody back in.
@@ -53,7 +53,7 @@ internal sealed partial class RevokedList : IDisposable
     {
         _file?.Start();
         _feed.Changed += OnFeed;
-        _customers.Changed += WarnOfDoubts;
+        _customers?.Changed += WarnOfDoubts;
         OnFeed();
     }
 
@@ -88,7 +88,7 @@ internal sealed partial class RevokedList : IDisposable
     public void Dispose()
     {
         _feed.Changed -= OnFeed;
-        _customers.Changed -= WarnOfDoubts;
+        _customers?.Changed -= WarnOfDoubts;
         _file?.Dispose();
     }
 
@@ -145,10 +145,10 @@ internal sealed partial class RevokedList : IDisposable
 
     private string? FindDoubtByRecords(string line)
     {
-        if (_customers.List.Find(line) is not null)
+        if (_customers?.Find(line) is not null)
             return $"{line} is a customer's name, which revokes only JWTs with that subject: suspend the customer, or list its secret's fingerprint";
-        var isUnknownSum = RevokedLine.FindChecksum(line) is { } hash && _customers.List.HoldersOf(hash).Count == 0;
-        return isUnknownSum && _customers.IsKnown == _customers.IsEnabled
+        var isUnknownSum = RevokedLine.FindChecksum(line) is { } hash && _customers?.List.HoldersOf(hash) is null or [];
+        return isUnknownSum && _customers is not { AwaitsList: true }
             ? "no PicoCustomer has this hash, and it may be a file's checksum, which includes the trailing newline: "
                 + "use the fingerprint from pico token inspect --file"
             : null;

@@ -11,7 +11,7 @@ using Pico.Server.Auth.Keys;
 namespace Pico.Server.Auth.WorkloadClusters;
 
 /// <summary>
-/// Holds a port's PicoWorkloadClusters, and describes them together with the workload clusters in its options. For each list from the source:
+/// Holds the upstream port's PicoWorkloadClusters, and describes them together with the workload clusters in its options. For each list from the source:
 /// <code>
 ///   1 read the resources that have changed ─▶ 2 publish a snapshot ─▶ 3 have open tunnels and streams judged ─▶ 4 fetch new URLs
 /// </code>
@@ -34,7 +34,7 @@ internal sealed partial class WorkloadClusterStore : IWorkloadClusterDirectory, 
     private volatile bool _hadKeys;
     private Task _following = Task.CompletedTask;
 
-    /// <summary>Reads nothing yet. <paramref name="source"/> is null outside of Kubernetes, and at all ports but the agents'.</summary>
+    /// <summary>Reads nothing yet. <paramref name="source"/> is null outside of Kubernetes.</summary>
     public WorkloadClusterStore(IWorkloadClusterSource? source, WorkloadClusterPort port, TimeProvider time, ILogger logger)
     {
         _source = source;

@@ -168,7 +168,7 @@ public sealed class KubernetesJointTests : IDisposable
             {
                 o.Upstream.Issuers = settings.Server.Upstream.Issuers;
                 o.Upstream.Auth.ClaimSource = settings.Server.Upstream.Auth.ClaimSource;
-                o.Upstream.PlatformKeys = settings.Server.Upstream.PlatformKeys;
+                o.Upstream.Platform = settings.Server.Upstream.Platform;
                 o.Cluster.Discovery = settings.Server.Cluster.Discovery;
                 o.Cluster.BindAddress = "127.0.0.1:0";
             },

@@ -122,7 +122,7 @@ internal sealed class AccessScene : IAsyncDisposable
         // A connection that rests must end for its access, and not because the test is slow.
         options.Proxy.RequestHeadTimeout = options.Proxy.KeepAliveTimeout = TimeSpan.FromHours(1);
         options.Proxy.Ports = [Port(Web) with { Protocol = PortProtocol.Http, Tokens = true }];
-        options.Upstream.PlatformKeys = _ => Task.FromResult(_cluster.Jwks);
+        options.Upstream.Platform = new(_ => Task.FromResult(_cluster.Jwks));
         options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         if (_atClientsNode is not null && options.NodeId == "node-1")
             options.Upstream.Auth.CustomerSource = _atClientsNode;

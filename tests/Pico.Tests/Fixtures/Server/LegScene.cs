@@ -143,7 +143,7 @@ internal sealed class LegScene : IAsyncDisposable
         (options.Proxy.Auth.PublicKey, options.Proxy.Auth.RevokedFile) = (TokenMint.Es256Key, _folder.Write($"{options.NodeId}.revoked", ""));
         (options.Proxy.AccessLog.IsEnabled, options.Proxy.AccessLog.Output) = (true, _folder.Write($"{options.NodeId}.log", ""));
         (options.Proxy.ClientAudience, options.Proxy.ConnectTimeout, options.GracePeriod) = (Audience, Patience, TimeSpan.FromMinutes(2));
-        options.Upstream.PlatformKeys = _ => Task.FromResult(_accounts.Jwks);
+        options.Upstream.Platform = new(_ => Task.FromResult(_accounts.Jwks));
         options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         _configure?.Invoke(options);
     }

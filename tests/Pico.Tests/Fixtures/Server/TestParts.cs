@@ -27,5 +27,5 @@ internal static class TestParts
     /// <summary>The gate of one port, not yet started.</summary>
     public static TokenGate Gate(
         TokenAuthOptions options, string prefix, TimeProvider time, ILogger logger, IReadOnlyList<IssuerOptions>? issuers = null, string clientAudience = "") =>
-        new(options, prefix, time, logger, issuers, clientAudience: clientAudience);
+        new(options, prefix, time, logger, issuers, agents: prefix == "upstream.auth" ? new(new(options, time, logger), clientAudience) : null);
 }

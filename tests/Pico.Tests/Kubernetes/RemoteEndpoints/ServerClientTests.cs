@@ -22,7 +22,7 @@ public sealed class ServerClientTests
             o.Admin.Tls.CertificateFile = CertificateFiles.WriteChain(folder.Path, "tls.crt", right);
             o.Admin.Tls.KeyFile = CertificateFiles.WriteKey(folder.Path, "tls.key", right);
             (o.Admin.ControllerAccount, o.Admin.Auth.Secret) = ("pico/app", new string('s', 64));
-            o.Upstream.PlatformKeys = _ => Task.FromResult(accounts.Jwks);
+            o.Upstream.Platform = new(_ => Task.FromResult(accounts.Jwks));
         });
         var options = new RemoteOptions { CertificateFile = CertificateFiles.WriteChain(folder.Path, "pin.crt", wrong), TokenFile = folder.Write("token", accounts.Token(now, "pico")) };
         using var client = new ServerClient(options, PacedClock.Shared);

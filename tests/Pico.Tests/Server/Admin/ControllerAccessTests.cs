@@ -111,6 +111,6 @@ public sealed class ControllerAccessTests
     {
         options.Admin.BindAddress = bindAddress;
         options.Admin.ControllerAccount = "pico/pico-controller";
-        options.Upstream.PlatformKeys = hasApi ? _ => Task.FromResult(_accounts.Jwks) : null;
+        options.Upstream.Platform = hasApi ? new(_ => Task.FromResult(_accounts.Jwks)) : null;
     });
 }

@@ -231,7 +231,7 @@ public sealed class OwnershipTableTests : IAsyncDisposable
             options.Proxy.Auth.PublicKey = TokenMint.Es256Key;
             options.Proxy.OpenEndpoints = ["*"];
             options.Proxy.ClientAudience = "pico-clients";
-            options.Upstream.PlatformKeys = _ => Task.FromResult(new Accounts("clients").Jwks);
+            options.Upstream.Platform = new(_ => Task.FromResult(new Accounts("clients").Jwks));
         });
     }
 

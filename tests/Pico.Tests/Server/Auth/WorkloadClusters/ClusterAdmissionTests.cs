@@ -204,7 +204,7 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
         Assert.Equal(("store", "both"), (await _scene.AdmitAsync(_store), await _scene.AdmitAsync(_other)));
         Assert.Null(_scene.Gate.FindWithdrawal(admitted));
         (string?, string?)[] expected = [(null, "KeyInUse"), ("KeyInUse", null), (null, "KeyShared")];
-        Assert.Equal(expected, _scene.Gate.Clusters.All.Select(setup => (setup.Fault?.Reason, setup.Warning?.Reason)));
+        Assert.Equal(expected, _scene.Store.All.Select(setup => (setup.Fault?.Reason, setup.Warning?.Reason)));
         Assert.StartsWith("PicoWorkloadCluster clone has the same key", _scene["store"].Warning!.Message, StringComparison.Ordinal);
         Clusters.Apply("store", new { jwks = _store.Jwks, suspended = true });
         Assert.Equal(TokenFailure.Suspended, (await _scene.VerifyAsync(_store)).Failure);
@@ -222,7 +222,7 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
         Clusters.Apply("other", new { jwks = _other.Jwks, issuer = _other.Issuer });
 
         Assert.Equal("other", await _scene.AdmitAsync(_other));
-        Assert.All(_scene.Gate.Clusters.All, setup => Assert.Null(setup.Fault ?? setup.Warning));
+        Assert.All(_scene.Store.All, setup => Assert.Null(setup.Fault ?? setup.Warning));
         Clusters.Apply("staging", new { jwks = _other.Jwks, audience = "staging", suspended = true });
         Assert.Equal("other", await _scene.AdmitAsync(_other));
         Assert.Equal(("KeyShared", "KeyShared"), (_scene["staging"].Warning?.Reason, _scene["other"].Warning?.Reason));
@@ -250,7 +250,7 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
 
         Assert.Equal("from-options", $"{admitted.Endpoints}");
         Assert.Null(await _scene.AdmitAsync(_other));
-        Assert.True(_scene.Gate.Clusters.All is [{ IsResource: false, Fault: null, Waiting.Reason: "NameInUse" }]);
+        Assert.True(_scene.Store.All is [{ IsResource: false, Fault: null, Waiting.Reason: "NameInUse" }]);
         Clusters.Apply("store", new { jwks = "{", audience = "other", suspended = true });
         Assert.Equal(TokenFailure.Suspended, _scene.Gate.FindWithdrawal(admitted)?.Failure);
         Assert.Matches("the issuer's audience, 'pico'.*Cannot read the keys", _scene["store"].Waiting!.Message);
@@ -308,7 +308,7 @@ public sealed class ClusterAdmissionTests : IAsyncDisposable
         await _scene.StartAsync();
 
         Assert.Null(await _scene.AdmitAsync(_store));
-        Assert.Equal("newest", Assert.Single(_scene.Gate.Clusters.All, setup => setup.Fault?.Reason == "OverLimit").Name);
+        Assert.Equal("newest", Assert.Single(_scene.Store.All, setup => setup.Fault?.Reason == "OverLimit").Name);
         Clusters.Delete("older-7");
         Assert.Equal("newest", await _scene.AdmitAsync(_store));
     }

@@ -45,7 +45,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
         await StartAsync();
 
         Assert.Equal(("store", null), (await _scene.AdmitAsync(_store), await _scene.AdmitAsync(_other)));
-        Assert.Equal(["empty", "store", "twin"], _scene.Gate.Clusters.All.Select(setup => setup.Name));
+        Assert.Equal(["empty", "store", "twin"], _scene.Store.All.Select(setup => setup.Name));
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
         var admitted = (await _scene.VerifyAsync(_store)).Token!;
 
         Put("store", new { spec, status = new { conditions = new[] { new { type = "Connected", status = "False", lastTransitionTime = _api.Now } } } });
-        await Eventually.TrueAsync(() => _scene.Gate.Clusters.StoredOf("store")?.Since == _api.Now);
+        await Eventually.TrueAsync(() => _scene.Store.StoredOf("store")?.Since == _api.Now);
         Assert.Null(_scene.Gate.FindWithdrawal(admitted));
         Put("store", new { spec, metadata = new { deletionTimestamp = _api.Now } });
 
@@ -77,7 +77,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
 
         await RetryAsync(4);
 
-        await Eventually.TrueAsync(() => _scene.Gate.Clusters.IsKnown != keepsWaiting);
+        await Eventually.TrueAsync(() => _scene.Store.IsKnown != keepsWaiting);
         var refusal = await _scene.VerifyAsync(_store);
         Assert.Equal((TokenFailure.UnknownKey, keepsWaiting), (refusal.Failure, refusal.LacksKeys));
         Assert.Equal("other", await _scene.AdmitAsync(_other));
@@ -138,7 +138,7 @@ public sealed class ClusterWatchTests : IAsyncDisposable
     private async Task StartAsync()
     {
         await _scene.StartAsync();
-        await _scene.Gate.Clusters.Known.WaitAsync(TestContext.Current.CancellationToken);
+        await _scene.Store.Known.WaitAsync(TestContext.Current.CancellationToken);
     }
 
     private async Task FailAsync(HttpStatusCode status)

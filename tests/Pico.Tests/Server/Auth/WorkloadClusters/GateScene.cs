@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using Pico.Model;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Issuers;
+using Pico.Server.Auth.WorkloadClusters;
 using Pico.Server.Tunnels;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
@@ -37,10 +38,12 @@ internal sealed class GateScene : IAsyncDisposable
 
     public TokenGate Gate { get; private set; } = null!;
 
+    public WorkloadClusterStore Store => Gate.Issuers.Clusters!;
+
     /// <summary>A URL that accepts connections, and never answers.</summary>
     public string SilentUrl => $"https://{_silent.LocalEndpoint}/keys";
 
-    public WorkloadClusterSetup this[string name] => Gate.Clusters.Find(name)!;
+    public WorkloadClusterSetup this[string name] => Store.Find(name)!;
 
     /// <summary>An entry of <c>auth.issuers</c> whose key file has <paramref name="jwks"/>, or is missing.</summary>
     public IssuerOptions Issuer(string name, string? jwks, bool isLocal = false) => new()

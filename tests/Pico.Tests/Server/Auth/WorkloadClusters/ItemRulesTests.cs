@@ -30,8 +30,8 @@ public sealed class ItemRulesTests : IAsyncDisposable
         var fault = _scene["store-17"].Fault!.Message;
         Assert.Contains(message, fault, StringComparison.Ordinal);
         Assert.Contains("the item 'db'", fault, StringComparison.Ordinal);
-        Assert.True(_scene.Gate.Clusters.FindItem("store-17-db") is { IsClosed: true, Clients: [] });
-        Assert.False(_scene.Gate.Clusters.FindItem("store-17-web")!.IsClosed);
+        Assert.True(_scene.Store.FindItem("store-17-db") is { IsClosed: true, Clients: [] });
+        Assert.False(_scene.Store.FindItem("store-17-web")!.IsClosed);
         Assert.True((await _scene.VerifyAsync(_signer)).Token!.Endpoints.Name("store-17-web"));
     }
 
@@ -44,8 +44,8 @@ public sealed class ItemRulesTests : IAsyncDisposable
         await ApplyAsync("store-17", $"endpoints: [{item}]\nnamespaces: {rules}");
 
         Assert.Null(_scene["store-17"].Fault);
-        Assert.False(_scene.Gate.Clusters.FindItem("Store-17-DB")!.IsClosed);
-        Assert.Null(_scene.Gate.Clusters.FindItem("store-17-d") ?? _scene.Gate.Clusters.FindItem("store-17") ?? _scene.Gate.Clusters.FindItem("-db"));
+        Assert.False(_scene.Store.FindItem("Store-17-DB")!.IsClosed);
+        Assert.Null(_scene.Store.FindItem("store-17-d") ?? _scene.Store.FindItem("store-17") ?? _scene.Store.FindItem("-db"));
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class ItemRulesTests : IAsyncDisposable
     {
         await ApplyAsync("store-17", $"endpoints: [{item}]\nsuspended: {(isSuspended ? "true" : "false")}", _scene.Issuer("store-17", _signer.Jwks));
 
-        Assert.Equal(isClosed, _scene.Gate.Clusters.FindItem("store-17-web")?.IsClosed);
+        Assert.Equal(isClosed, _scene.Store.FindItem("store-17-web")?.IsClosed);
         var mentionsPrivateItems = _scene["store-17"].Waiting!.Message.Contains("private items in spec.endpoints are offline", StringComparison.Ordinal);
         Assert.Equal(isClosed == true && !isSuspended, mentionsPrivateItems);
     }

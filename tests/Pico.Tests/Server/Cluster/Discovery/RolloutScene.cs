@@ -92,8 +92,7 @@ internal sealed class RolloutScene : IAsyncDisposable
     public Action<ServerOptions> WithIssuer(bool hasKeys) => options =>
     {
         var (listed, token) = (new ClusterSigner().Jwks, _signer.Sign(PacedClock.Shared.GetUtcNow()));
-        options.Upstream.PlatformKeys = _ => Task.FromResult(listed);
-        options.Upstream.PlatformToken = _ => Task.FromResult<string?>(token);
+        options.Upstream.Platform = new(_ => Task.FromResult(listed), _ => Task.FromResult<string?>(token));
         var mirror = new IssuerOptions { Name = "mirror", IsLocal = true, Tokens = { JwksFile = _folder.Write(options.NodeId, _signer.Jwks) } };
         options.Upstream.Issuers = hasKeys ? [IssuerOptions.OfThisCluster("pico"), mirror] : [IssuerOptions.OfThisCluster("pico")];
         options.Upstream.Auth.ClaimSource = new EndpointClaims(_access, [], NullLoggerFactory.Instance, PacedClock.Shared);

@@ -218,7 +218,7 @@ public sealed class AccountStatusTests
         options =>
         {
             (options.Proxy.ClientAudience, options.Proxy.Auth.PublicKey, options.Proxy.AccessLog.IsEnabled) = (Audience, "", false);
-            options.Upstream.PlatformKeys = _ => Task.FromResult(_accounts.Jwks);
+            options.Upstream.Platform = new(_ => Task.FromResult(_accounts.Jwks));
             options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
         },
         isRelayed: true);

@@ -256,7 +256,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
         void Configure(ServerOptions options)
         {
             (options.Proxy.Auth.PublicKey, options.Proxy.ClientAudience) = ("", Audience);
-            options.Upstream.PlatformKeys = _ => Task.FromResult(_cluster.Jwks);
+            options.Upstream.Platform = new(_ => Task.FromResult(_cluster.Jwks));
             options.Upstream.Issuers = [new() { Name = "cluster", HasPlatformKeys = true, IsLocal = true }];
             configure?.Invoke(options);
         }
