@@ -4,6 +4,8 @@ using Pico.Core.Customers;
 using Pico.Server.Admin.Events;
 using Pico.Server.Admin.Status;
 using Pico.Server.Auth.Catalog;
+using Pico.Server.Relays.Legs;
+using Pico.Server.Tunnels;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
@@ -146,8 +148,8 @@ public sealed class OwnershipTableTests : IAsyncDisposable
             () => Same("metrics' labels", ExpectedLabel(), labels),
             () => Same("offline metric", hasCustomer && customer is null, offline is ["acme 1"]),
             () => Same("outage", $"{Id} {customer}", string.Join(' ', outages.Items.Select(each => $"{each.Id} {each.Customer}"))),
-            // An item's outage counts as its cluster's problem only after a wait.
-            () => Same("endpoint's problem", customer is null, isOwnProblem || cluster is not null));
+            // A workload cluster counts as connected for a while after its last agent has left, so its item's outage is still the endpoint's own problem.
+            () => Same("endpoint's problem", customer is null, isOwnProblem));
 
         string? ExpectedState()
         {
@@ -175,6 +177,39 @@ public sealed class OwnershipTableTests : IAsyncDisposable
         var entry = (await GetAsync("/status/customers", StatusJson.Default.StatusPageCustomerStatus)).Items.Single().Endpoints.Single();
 
         Assert.Equal(("invalid_record", $"The ID belongs to {owner}. Rename one of the two endpoints."), (entry.Cause, entry.Reason));
+    }
+
+    // A stranger is told that there is no agent, and so its forwarder keeps trying a session that has ended.
+    [Theory(Timeout = 120_000)]
+    [InlineData(Claim.Registered, "first", StreamError.UnknownSession)]
+    [InlineData(Claim.Resource, "team", StreamError.UnknownSession)]
+    [InlineData(Claim.None, "customer", StreamError.UnknownEndpoint)]
+    public async Task ResumingClient_IsAStranger_OnlyWhileThePrivateEntryHasTheId(Claim other, string agentName, StreamError expected)
+    {
+        await StartAsync([Claim.Entry, other]);
+        var agent = await ConnectAsync(agentName, isDry: false);
+        Assert.Null(await agent.RegisterAsync(Id));
+        agent.Handler.AutoAccept = false;
+        agent.Handler.Serve = stream =>
+        {
+            stream.Refuse(StreamError.UnknownSession, "the session has ended");
+            return Task.CompletedTask;
+        };
+        await using var client = await TestAgent.ConnectAsync(_server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var ticket = new SessionTicket
+        {
+            Secret = 4711,
+            Number = 1,
+            Attempt = 1,
+            Agent = _server.Get<AgentTunnels>().All.Single().Connection.Remote.Id,
+            FirstToken = new SessionNote(Token: null, TimeSpan.FromMinutes(1)).Write(),
+        };
+
+        var refusal = await Assert.ThrowsAsync<StreamException>(
+            async () => await client.Tunnel.OpenAsync(new() { EndpointId = Id, Protocol = EndpointProtocol.Tcp, Session = ticket }, Stop));
+
+        Assert.True(agent.Handler.Opened.Reader.TryRead(out _));
+        Assert.Equal(expected, refusal.Error);
     }
 
     [Fact(Timeout = 120_000)]
