@@ -38,9 +38,6 @@ public sealed class Member
     /// <summary>Gives a copy of the value under a key. False if it has none.</summary>
     public bool TryGet(string key, out byte[] value) => _values.TryGet(key, out value);
 
-    /// <summary>Gives a copy of all keys and values, in no order.</summary>
-    public IReadOnlyDictionary<string, byte[]> ToDictionary() => _values.ToDictionary();
-
     /// <inheritdoc/>
     public override string ToString() => $"{Life} ({Address}, {State})";
 }
@@ -51,6 +48,4 @@ internal interface IMemberValues
     int Count { get; }
 
     bool TryGet(string key, out byte[] value);
-
-    IReadOnlyDictionary<string, byte[]> ToDictionary();
 }

@@ -92,19 +92,4 @@ internal sealed class Peer : IMemberValues
             return true;
         }
     }
-
-    IReadOnlyDictionary<string, byte[]> IMemberValues.ToDictionary()
-    {
-        lock (_gate)
-        {
-            var values = new Dictionary<string, byte[]>(Log.Count, StringComparer.Ordinal);
-            for (var position = 0; position < Log.Length; position++)
-            {
-                if (Log.IsLive(position))
-                    values[System.Text.Encoding.UTF8.GetString(Log.Key(position))] = Log.Value(position).ToArray();
-            }
-
-            return values;
-        }
-    }
 }

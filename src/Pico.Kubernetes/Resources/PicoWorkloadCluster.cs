@@ -60,8 +60,4 @@ internal sealed class PicoWorkloadCluster : IKubernetesObject<V1ObjectMeta>
         EndpointIds = [.. WorkloadClusterSpec.Read(Spec ?? default).Endpoints.Select(item => item.IdIn(Metadata.Name))];
         Spec = null;
     }
-
-    /// <summary>True if both are the same resource with the same spec. This filters out status updates.</summary>
-    public static bool HaveSameSpec(PicoWorkloadCluster? before, PicoWorkloadCluster? after) =>
-        before?.Metadata.Generation is { } generation && generation == after?.Metadata.Generation && before.Metadata.Uid == after.Metadata.Uid;
 }

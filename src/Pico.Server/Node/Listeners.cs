@@ -49,9 +49,6 @@ internal sealed class Listeners(IReadOnlyDictionary<ServerPort, string> configur
     public IPEndPoint AddressOf(ServerPort port) =>
         _bound.GetValueOrDefault(port)?.IPEndPoint ?? throw new InvalidOperationException($"The {port.Name} port is not listening.");
 
-    /// <summary>True if <paramref name="port"/> is configured.</summary>
-    public bool Has(ServerPort port) => configured[port].Length > 0;
-
     /// <summary>Explains a failed start and names the option. Kestrel's exceptions do not always name the address, so this tries to bind each one.</summary>
     public string Explain(Exception exception)
     {

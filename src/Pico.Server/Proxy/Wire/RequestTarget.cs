@@ -7,17 +7,13 @@ internal readonly ref struct RequestTarget
 {
     private const byte Delete = 0x7F;
 
-    private RequestTarget(bool isAbsolute, ReadOnlySpan<byte> authority, ReadOnlySpan<byte> path)
+    private RequestTarget(ReadOnlySpan<byte> authority, ReadOnlySpan<byte> path)
     {
-        IsAbsolute = isAbsolute;
         Authority = authority;
         Path = path;
     }
 
-    /// <summary>True for the absolute form; its <see cref="Authority"/> then stands for Host (RFC 9112 3.2.2).</summary>
-    public bool IsAbsolute { get; }
-
-    /// <summary>The authority of the absolute form; else empty.</summary>
+    /// <summary>The authority of the absolute form, which stands for Host (RFC 9112 3.2.2); else empty.</summary>
     public ReadOnlySpan<byte> Authority { get; }
 
     /// <summary>Path and query as they were received, or <c>*</c>. Of an absolute form without a path it is empty, or begins with the query.</summary>
@@ -35,13 +31,13 @@ internal readonly ref struct RequestTarget
 
         if (target[0] == '/')
         {
-            parsed = new(false, default, target);
+            parsed = new(default, target);
             return true;
         }
 
         if (isOptions && target is [(byte)'*'])
         {
-            parsed = new(false, default, target);
+            parsed = new(default, target);
             return true;
         }
 
@@ -55,7 +51,7 @@ internal readonly ref struct RequestTarget
         if (authority.IsEmpty || !HostField.IsValid(authority))
             return false;
 
-        parsed = new(true, authority, end < 0 ? default : rest[end..]);
+        parsed = new(authority, end < 0 ? default : rest[end..]);
         return true;
     }
 }

@@ -12,6 +12,4 @@ internal sealed class NoValues : IMemberValues
         value = [];
         return false;
     }
-
-    public IReadOnlyDictionary<string, byte[]> ToDictionary() => new Dictionary<string, byte[]>();
 }
