@@ -429,7 +429,7 @@ ingress:
     enabled: false
     className: ""
     annotations: {}
-    # -- Usually one wildcard: *.example.com
+    # -- Usually one wildcard: *.example.com. Each host must be under `server.config.proxy.base-domain`, or in `server.config.own-hosts`.
     hosts: []
     tls: []
   # Agents (WebSocket).

@@ -21,7 +21,7 @@ internal static class AgentVerbs
         // Those of server and controller, whose code is not in this executable. A test keeps the list whole.
         ForeignOptions =
         [
-            "proxy.", "upstream.", "admin.", "cluster.", "node-id", "drain-delay", "kube-config",
+            "proxy.", "upstream.", "admin.", "cluster.", "node-id", "own-hosts", "drain-delay", "kube-config",
             "agent.image", "agent.image-pull-policy", "agent.image-pull-secrets", "agent.server", "agent.server-ca", "agent.token-audience", "agent.token-lifetime",
             "agent.port", "agent.run-as-user", "agent.cpu-request", "agent.cpu-limit", "agent.memory-request", "agent.memory-limit",
             "webhook.", "leadership.", "namespace", "watch-namespaces", "workers", "touch-pods", "url-template",

@@ -35,6 +35,55 @@
 {{- end -}}
 {{- end -}}
 
+{{/* The names in a server option that lists some, as the servers compare them, as a JSON array. */}}
+{{- define "pico.listedNames" -}}
+{{- $names := list -}}
+{{- range splitList "," . }}{{ $names = append $names (trim . | trimAll "." | lower) }}{{ end -}}
+{{- compact $names | toJson -}}
+{{- end -}}
+
+{{/* Fails if a published host of the proxy port is neither an endpoint's nor the servers' own. It would reach every endpoint by x-pico-endpoint. */}}
+{{- define "pico.checkPublishedHosts" -}}
+{{- $variables := include "pico.server.variables" . | fromJson -}}
+{{- $domains := get $variables "PICO_PROXY_BASE_DOMAIN" | default "" -}}
+{{- $own := get $variables "PICO_OWN_HOSTS" | default "" -}}
+{{- /* The chart cannot read a variable with valueFrom. */ -}}
+{{- if and (kindIs "string" $domains) (kindIs "string" $own) -}}
+{{- $domains = include "pico.listedNames" $domains | fromJsonArray -}}
+{{- $own = include "pico.listedNames" $own | fromJsonArray -}}
+{{- $published := dict -}}
+{{- with .Values.ingress.proxy }}{{ if .enabled }}{{ $_ := set $published "ingress.proxy.hosts" .hosts }}{{ end }}{{ end -}}
+{{- with .Values.gateway.proxy -}}
+{{- if .enabled -}}
+{{- $_ := set $published "gateway.proxy.hostnames" .hostnames -}}
+{{- if not (or .hostnames $domains $own) -}}
+{{- $problem := "gateway.proxy.hostnames is empty, so the route takes the Gateway's hosts, and none of them names an endpoint" -}}
+{{- $byHost := "To route ID.example.com to endpoint ID, add example.com to server.config.proxy.base-domain" -}}
+{{- fail (printf "%s. %s. If clients select endpoints by x-pico-endpoint, list the hosts in server.config.own-hosts" $problem $byHost) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- range $value, $hosts := $published -}}
+{{- range $host := $hosts -}}
+{{- $labels := trimAll "." $host | lower | splitList "." -}}
+{{- $domain := rest $labels | join "." -}}
+{{- if not (or (has $domain (default (list "localhost") $domains)) (has (join "." $labels) $own)) -}}
+{{- $remedies := list (printf "%s has %s, which names no endpoint, and would reach all of them by x-pico-endpoint" $value $host) -}}
+{{- $isWildcard := eq (first $labels) "*" -}}
+{{- if $domain -}}
+{{- $target := ternary (printf "ID.%s to endpoint ID" $domain) (printf "it to the endpoint '%s'" (first $labels)) $isWildcard -}}
+{{- $remedies = append $remedies (printf "To route %s, add %s to server.config.proxy.base-domain" $target $domain) -}}
+{{- end -}}
+{{- if not $isWildcard -}}
+{{- $remedies = append $remedies (printf "If that header is meant to select the endpoint, add %s to server.config.own-hosts" $host) -}}
+{{- end -}}
+{{- fail (join ". " $remedies) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "pico.checkValues" -}}
 {{- if include "pico.hasServers" . -}}
 {{- include "pico.checkServerValues" . -}}
@@ -110,6 +159,7 @@
 {{- fail (printf "auth.issuers has %d entries, but the limit is %d: use PicoWorkloadClusters instead (docs/workload-clusters.md)" (len .Values.auth.issuers) $maxIssuers) -}}
 {{- end -}}
 {{- include "pico.checkPublishedPorts" . -}}
+{{- include "pico.checkPublishedHosts" . -}}
 {{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
 {{- fail "networkPolicy.remoteFrom is set, but would not be enforced: set networkPolicy.enabled to true" -}}
 {{- end -}}

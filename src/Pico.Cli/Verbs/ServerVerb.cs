@@ -24,7 +24,7 @@ internal static class ServerVerb
             Summary = "Run a server: clients send requests to it, and agents open tunnels to it.",
             Details =
                 "Runs one Pico server. Agents open tunnels to the upstream port and register endpoints. Clients send requests to the proxy "
-                + "port and name the endpoint in the x-pico-endpoint header or the first label of Host. The admin port serves health, metrics "
+                + "port and name the endpoint in the x-pico-endpoint header, or in a Host under proxy.base-domain. The admin port serves health, metrics "
                 + "and status. SIGTERM, Ctrl-C or POST /drain (admin port) stops accepting work and lets in-flight work finish.",
             Examples =
             [

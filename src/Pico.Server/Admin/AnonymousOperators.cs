@@ -1,11 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Pico.Core.Net;
 using Pico.Server.Auth;
 using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
 using Pico.Server.Proxy.Forwarded;
+using Pico.Server.Proxy.Routing;
 using Pico.Server.Tunnels;
 
 namespace Pico.Server.Admin;
@@ -20,12 +23,15 @@ internal static class AnonymousOperators
     /// <summary>Answers 403 and returns true, unless the request may pass. Probes do not come here.</summary>
     public static async Task<bool> TryRefuseAsync(HttpContext context, AuthGates gates)
     {
-        if (MayBeRebound(context) && !TunnelUpgrade.HostOf(context).Equals(await FindFullNameAsync(), StringComparison.OrdinalIgnoreCase))
+        var host = TunnelUpgrade.HostOf(context);
+        if (MayBeRebound(context, host) && !host.Equals(await FindFullNameAsync(), StringComparison.OrdinalIgnoreCase))
         {
-            const string Message = "Refused a request from localhost for another hostname, as a web page sends it after DNS rebinding. "
-                + "Use localhost or an IP address in the URL, make a local proxy send that Host, or require tokens with --admin.auth.* on the server.";
-            gates.Refusals.Record("admin.auth", Message);
-            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", Message);
+            var name = HostName.IsValid(host) ? host : "an invalid name";
+            var message = $"Refused a request from localhost for another hostname ({name}), as a web page sends it after DNS rebinding. "
+                + "If the name is this server's, add it to --own-hosts. Otherwise, use localhost or an IP address in the URL, "
+                + "or require tokens with --admin.auth.* on the server.";
+            gates.Refusals.Record("admin.auth", message);
+            await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", message);
             return true;
         }
 
@@ -35,16 +41,18 @@ internal static class AnonymousOperators
 
     // A page cannot rebind a name to a port with TLS, whose certificate would not match.
     // A service mesh's sidecar connects from another loopback address, such as 127.0.0.6, and a browser never does.
-    private static bool MayBeRebound(HttpContext context)
+    private static bool MayBeRebound(HttpContext context, string host)
     {
         var peer = context.Connection.RemoteIpAddress;
         var isLocal = IPAddress.Loopback.Equals(peer) || IPAddress.IPv6Loopback.Equals(peer);
-        return isLocal && !context.Request.IsHttps && !IsLocalName(TunnelUpgrade.HostOf(context));
+        if (!isLocal || context.Request.IsHttps)
+            return false;
+        return !IsLocalName(host) && !context.RequestServices.GetRequiredService<OwnHosts>().IsTrusted(host);
     }
 
     private static bool IsLocalName(string host)
     {
-        if (host is "" or "localhost" or "localhost.localdomain" or "host.docker.internal")
+        if (host is "" or "localhost" or "localhost.localdomain")
             return true;
         if (host.EndsWith(".localhost", StringComparison.Ordinal) || IPAddress.TryParse(host, out _))
             return true;

@@ -24,6 +24,10 @@ public static class ServerDefinitions
             "node-id", OptionTypes.ShortText("name", NodeLife.MaxNodeIdBytes), o => o.NodeId, (o, v) => o.NodeId = v,
             "The server's ID, unique in the cluster; in Kubernetes, the pod name.", defaultText: "the hostname and a random suffix")
         .Add(
+            "own-hosts", OptionTypes.List(OptionTypes.Host), o => o.OwnHosts, (o, v) => o.OwnHosts = v,
+            "Hostnames of the servers themselves. They name no endpoint, even under proxy.base-domain, and the admin port accepts them from loopback. "
+            + "The chart's Services, and the names by which Docker, Podman and Lima reach their host, need no entry.")
+        .Add(
             "grace-period", OptionTypes.Duration(TimeSpan.Zero), o => o.GracePeriod, (o, v) => o.GracePeriod = v,
             "Time for requests and streams to finish at shutdown.")
         .Add(

@@ -32,6 +32,9 @@ public sealed class ServerOptions
     /// <summary><c>node-id</c>. Empty: the host name with a random suffix.</summary>
     public string NodeId { get; set; } = "";
 
+    /// <summary><c>own-hosts</c>.</summary>
+    public IReadOnlyList<string> OwnHosts { get; set; } = [];
+
     /// <summary><c>grace-period</c>.</summary>
     public TimeSpan GracePeriod { get; set; } = TimeSpan.FromMinutes(1);
 

@@ -40,9 +40,10 @@ internal static class ProxyDefinitions
             o => o.AllowUnauthenticatedTlsPassthrough, (o, v) => o.AllowUnauthenticatedTlsPassthrough = v,
             "Allow TLS passthrough even if proxy.auth is set. Anyone who can reach that port can reach TCP endpoints without a token.")
         .Add(
-            "proxy.base-domain", OptionTypes.MatchingInForce("domain", "a domain name such as example.com", IsDomain), o => o.BaseDomain, (o, v) => o.BaseDomain = v,
-            "Route the host ID.DOMAIN to endpoint ID. If unset, the host's first label is used. "
-            + "At a host that names an endpoint, x-pico-endpoint and 'pico forward' reach another one only with a token.")
+            "proxy.base-domain", OptionTypes.List(OptionTypes.MatchingInForce("domain", "a domain name such as example.com", IsDomain)),
+            o => o.BaseDomains, (o, v) => o.BaseDomains = v,
+            "Domains under which the host ID.DOMAIN names endpoint ID, and reaches no other without a token. At any other host, x-pico-endpoint selects "
+            + "the endpoint. If unset, HTTP uses 'localhost', and TLS passthrough accepts any domain.")
         .Add(
             "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. From other senders, these headers are replaced.")

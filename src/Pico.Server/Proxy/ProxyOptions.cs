@@ -32,7 +32,7 @@ public sealed class ProxyOptions
     public string ServicePorts { get; set; } = "";
 
     /// <summary><c>proxy.base-domain</c>.</summary>
-    public string BaseDomain { get; set; } = "";
+    public IReadOnlyList<string> BaseDomains { get; set; } = [];
 
     /// <summary><c>proxy.trusted-proxies</c>.</summary>
     public IReadOnlyList<string> TrustedProxies { get; set; } = [];

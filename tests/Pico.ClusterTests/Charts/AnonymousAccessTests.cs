@@ -14,7 +14,7 @@ public sealed class AnonymousAccessTests
     [InlineData("server: {services: {upstream: {type: LoadBalancer}}}", "proxy admin")]
     [InlineData("server: {services: {proxy: {type: NodePort}}}", "upstream admin")]
     [InlineData("ingress: {upstream: {enabled: true, hosts: [agents.example.com]}}", "proxy admin")]
-    [InlineData("gateway: {proxy: {enabled: true, parentRefs: [{name: public}]}}", "upstream admin")]
+    [InlineData("gateway: {proxy: {enabled: true, parentRefs: [{name: public}], hostnames: [web.localhost]}}", "upstream admin")]
     [InlineData("server: {config: {admin: {allow-unauthenticated-from: [203.0.113.0/24]}}}", "proxy upstream")]
     [InlineData("server: {extraEnv: [{name: PICO_ADMIN_ALLOW_UNAUTHENTICATED_FROM, value: 203.0.113.7}]}", "proxy upstream")]
     public async Task Port_IsOpenToAllAddresses_UnlessItIsPublishedOrTheValuesChoose(string values, string open)
@@ -29,8 +29,8 @@ public sealed class AnonymousAccessTests
     [Theory]
     [InlineData("server: {services: {proxy: {type: LoadBalancer}}}", "proxy")]
     [InlineData("server: {services: {proxy: {type: NodePort}}}", "proxy")]
-    [InlineData("ingress: {proxy: {enabled: true, hosts: [web.example.com]}}", "proxy")]
-    [InlineData("gateway: {proxy: {enabled: true, parentRefs: [{name: public}]}}", "proxy")]
+    [InlineData("ingress: {proxy: {enabled: true, hosts: [web.localhost]}}", "proxy")]
+    [InlineData("gateway: {proxy: {enabled: true, parentRefs: [{name: public}], hostnames: [web.localhost]}}", "proxy")]
     [InlineData("{server: {services: {upstream: {type: NodePort}}}, auth: {serviceAccounts: {enabled: false}}}", "upstream")]
     [InlineData("{ingress: {upstream: {enabled: true, hosts: [a.example.com]}}, auth: {serviceAccounts: {enabled: false}}}", "upstream")]
     public async Task Port_WithoutACredential_IsPublishedOnlyWithConsent(string values, string port)

@@ -76,7 +76,7 @@ public sealed class PlatformTests
     public async Task Switches_ThatAreOff_LeaveTheirFieldsAndPermissionsOut()
     {
         var rendering = await RenderAsync("""
-            gateway: {timeouts: false, proxy: {enabled: true, parentRefs: [{name: public}]}}
+            gateway: {timeouts: false, proxy: {enabled: true, parentRefs: [{name: public}], hostnames: [a.localhost]}}
             auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}
             controller: {serviceRefs: false}
             server: {autoscaling: {enabled: true, omitReplicas: true}}
@@ -164,7 +164,7 @@ public sealed class PlatformTests
     {
         const string Ways = """
             auth: {clients: {keysSecret: keys, jwksEntry: jwks.json}}
-            ingress: {proxy: {enabled: true, hosts: [a.example.com]}}
+            ingress: {proxy: {enabled: true, hosts: [a.localhost]}}
             gateway: {upstream: {enabled: true, parentRefs: [{name: public}]}}
             """;
 

@@ -9,7 +9,7 @@ public sealed class AccidentalAccessTests(PicoRelease pico)
     private const string Tokens = "server.config.proxy.auth.jwks-url=https://example.com/keys";
     private const string Consent = "server.config.proxy.allow-unauthenticated-from={0.0.0.0/0}";
     private const string NodePort = "server.services.proxy.type=NodePort";
-    private const string Ingress = "ingress.proxy.enabled=true,ingress.proxy.hosts={web.example.com}";
+    private const string Ingress = "ingress.proxy.enabled=true,ingress.proxy.hosts={web.localhost}";
     private const string Open = "server.log.level=info";
 
     [Theory]

@@ -216,8 +216,8 @@ public sealed class WorkloadScene : IAsyncDisposable
             ("http://proxy.example.com:3128", _proxy.Url),
             ("[catalog]", "[catalog, edge-service, edge-echo]"),
             ("store-17 store-18", "1042 $SERVERS"),
-            // Fewer pods, because both clusters may share one small machine.
-            ("resources: {requests: {cpu: 500m}}", "replicas: 2"),
+            // Fewer pods, because both clusters may share one small machine. The base domain is for the ExternalName Service.
+            ("resources: {requests: {cpu: 500m}}", "replicas: 2\n  config: {proxy: {base-domain: jobs}}"),
             ("\nnetworkPolicy:", "\ncontroller: {replicas: 1}\nnetworkPolicy:"));
 
         var contexts = string.Join(

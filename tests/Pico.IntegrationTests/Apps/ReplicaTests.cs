@@ -19,7 +19,7 @@ public sealed class ReplicaTests(Browser browser) : IAsyncDisposable
     public async Task Sessions_WithTwoAndThreeReplicas_StayAtTheirsUntilItIsKilled()
     {
         // Open circuits hold a node for all of its grace period.
-        var cluster = _started.Add(await ClusterProcesses.StartAsync(gracePeriod: "4s"));
+        var cluster = _started.Add(await ClusterProcesses.StartAsync(gracePeriod: "4s", options: ["--proxy.base-domain", Browser.Domain]));
         var idle = TimeSpan.FromMinutes(5);
         var front = _started.Add(await HAProxyService.StartAsync(cluster.Nodes, idle, idle, lines: "option redispatch 1"));
 

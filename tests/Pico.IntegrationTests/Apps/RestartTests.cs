@@ -24,7 +24,7 @@ public sealed class RestartTests(Browser browser) : IDisposable
     private static readonly string[] Grace = ["--grace-period", "1h"];
 
     // On a busy machine the start of a process alone can outlast the default of 5 s.
-    private static readonly string[] Wait = ["--proxy.restart-wait", "30s"];
+    private static readonly string[] Wait = ["--proxy.restart-wait", "30s", "--proxy.base-domain", Browser.Domain];
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 

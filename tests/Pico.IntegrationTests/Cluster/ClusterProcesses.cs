@@ -31,10 +31,10 @@ internal sealed partial class ClusterProcesses : IAsyncDisposable
     public Surroundings Surroundings => new() { Environment = _names.Environment };
 
     /// <summary>Starts the nodes, and waits until each is ready and sees the others.</summary>
-    public static Task<ClusterProcesses> StartAsync(Surroundings? surroundings = null, string gracePeriod = "20s") =>
-        StartAsync([.. Enumerable.Range(1, Count).Select(n => (surroundings ?? Surroundings.Here) with { Host = $"127.0.0.{n}" })], gracePeriod);
+    public static Task<ClusterProcesses> StartAsync(Surroundings? surroundings = null, string gracePeriod = "20s", string[]? options = null) =>
+        StartAsync([.. Enumerable.Range(1, Count).Select(n => (surroundings ?? Surroundings.Here) with { Host = $"127.0.0.{n}" })], gracePeriod, options);
 
-    /// <summary>As <see cref="StartAsync(Surroundings, string)"/>, each node in its place.</summary>
+    /// <summary>As <see cref="StartAsync(Surroundings, string, string[])"/>, each node in its place.</summary>
     public static async Task<ClusterProcesses> StartAsync(Surroundings[] places, string gracePeriod = "20s", string[]? options = null)
     {
         var hosts = places.Select(place => place.Host).ToArray();

@@ -36,7 +36,7 @@ public sealed class CrashedServerTests
     private static async Task<RawConnection> ConsumeAsync(ServerProcess server, string name)
     {
         var client = await RawConnection.ConnectAsync(server.Proxy);
-        await client.SendAsync($"GET {name} HTTP/1.1\r\nHost: queue.example\r\nConnection: Upgrade\r\nUpgrade: queue\r\n\r\n");
+        await client.SendAsync($"GET {name} HTTP/1.1\r\nHost: queue.localhost\r\nConnection: Upgrade\r\nUpgrade: queue\r\n\r\n");
         Assert.StartsWith("HTTP/1.1 101 ", await client.ReadHeadAsync(), StringComparison.Ordinal);
         return client;
     }

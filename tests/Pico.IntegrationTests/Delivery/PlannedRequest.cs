@@ -84,7 +84,7 @@ internal sealed record Endpoint(string Id, int Replicas, bool IsHttp2)
     public static IReadOnlyList<Endpoint> All { get; } = [new("one", 1, false), new("two", 2, false), new("one-h2", 1, true), new("two-h2", 2, true)];
 
     /// <summary>The host name by which clients choose it.</summary>
-    public string Host => $"{Id}.example.test";
+    public string Host => $"{Id}.localhost";
 
     public override string ToString() => Id;
 }

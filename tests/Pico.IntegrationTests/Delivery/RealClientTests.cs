@@ -82,7 +82,7 @@ public sealed class RealClientTests(SharedServer shared)
         await using var agent = await AgentProcess.StartAsync(line.Url, $"{id}/http://127.0.0.1:{service.Port}");
         await using var balancer = isBalanced ? await HAProxyService.StartAsync(server, Patience, Patience) : null;
         var proxy = balancer?.Proxy ?? server.Proxy;
-        var request = Encoding.ASCII.GetBytes($"POST / HTTP/1.1\r\nHost: {id}.example\r\nContent-Length: 5\r\n\r\nhello");
+        var request = Encoding.ASCII.GetBytes($"POST / HTTP/1.1\r\nHost: {id}.localhost\r\nContent-Length: 5\r\n\r\nhello");
 
         await new Command(Tool.Nc, "-N", proxy.Host, $"{proxy.Port}") { Input = input => input.WriteAsync(request, Stop).AsTask() }.RunAsync(Stop);
 
@@ -113,7 +113,7 @@ public sealed class RealClientTests(SharedServer shared)
             WebService.StartAsync(app => app.MapPut("/{name}", (HttpRequest request) => arrived.Enqueue(request.Path)), port: port);
 
         Task<CurlResponse> PutAsync(string path, int seconds) =>
-            Curl.RunAsync(["-H", "Host: web.example", "-X", "PUT", "-d", "x", "--max-time", $"{seconds}", $"{new Uri(balancer?.Proxy ?? web.Proxy, path)}"]);
+            Curl.RunAsync(["-H", "Host: web.localhost", "-X", "PUT", "-d", "x", "--max-time", $"{seconds}", $"{new Uri(balancer?.Proxy ?? web.Proxy, path)}"]);
     }
 
     private static async Task<double> CountInFlightAsync(ServerProcess server)

@@ -28,7 +28,7 @@ internal sealed class Requests : IAsyncDisposable
 
     /// <summary>A client of the endpoint <c>web</c>.</summary>
     public static HttpClient NewClient() =>
-        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan, DefaultRequestHeaders = { Host = "web.example.com" } };
+        new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Timeout.InfiniteTimeSpan, DefaultRequestHeaders = { Host = "web.localhost" } };
 
     /// <summary>Waits for the answer to a request that began after <paramref name="time"/>, and gives how long after that time the first one came.</summary>
     public async Task<TimeSpan> WaitUntilTheyFlowAsync(TimeSpan time)

@@ -23,12 +23,12 @@ public sealed class BadRequestTests(SharedServer shared)
     [Theory(Timeout = 60_000)]
     [InlineData("--http1.1")]
     [InlineData("--http2-prior-knowledge")]
-    public async Task Endpoint_InTheFirstLabelOfHost_IsServed(string version)
+    public async Task Endpoint_InAHostUnderLocalhost_IsServed(string version)
     {
         await using var service = RawService.Answering(Ok);
         await using var web = await shared.ExposeAsync(service.Port);
 
-        var reply = await Curl.RunAsync([version, "-H", $"Host: {web.EndpointId.ToUpperInvariant()}.pico.example:8000", web.Url("/")]);
+        var reply = await Curl.RunAsync([version, "-H", $"Host: {web.EndpointId.ToUpperInvariant()}.localhost:8000", web.Url("/")]);
 
         Assert.Equal("ok", reply.Succeeded().Text);
     }

@@ -16,7 +16,7 @@ internal sealed class BalancedCluster : IAsyncDisposable
     private readonly DisposableStack _parts = new();
     private readonly ServerAddresses _ports = ServerAddresses.Free([]);
     private readonly int _gossip = Ports.Free();
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { ConnectionClose = true, Host = "web.example.com" } };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { DefaultRequestHeaders = { ConnectionClose = true, Host = "web.localhost" } };
     private AgentProcess? _agent;
 
     /// <summary>The key that all begin with.</summary>

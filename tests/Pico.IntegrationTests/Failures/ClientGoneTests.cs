@@ -79,7 +79,7 @@ public sealed class ClientGoneTests(SharedServer shared)
         await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{service.Port}", server: ["--proxy.request-head-timeout", "1s"]);
         await using var client = await RawConnection.ConnectAsync(pico.Proxy);
 
-        await client.SendAsync("GET / HTTP/1.1\r\nHost: web.pico.example\r\nx-slow: ");
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: web.localhost\r\nx-slow: ");
 
         var answer = await client.ReadToEndAsync();
         Assert.True(answer.Length == 0 || answer.StartsWith("HTTP/1.1 408 ", StringComparison.Ordinal), answer);

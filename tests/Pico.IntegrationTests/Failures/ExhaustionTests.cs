@@ -6,7 +6,7 @@ namespace Pico.IntegrationTests.Failures;
 public sealed class ExhaustionTests(ITestOutputHelper output)
 {
     private const string Service = "client_header_timeout 5m; location / { return 200 ok; }";
-    private const string Request = "GET / HTTP/1.1\r\nHost: web.example.com\r\n";
+    private const string Request = "GET / HTTP/1.1\r\nHost: web.localhost\r\n";
     private const string NoDescriptors = "near its limit of 512 file descriptors";
 
     private static readonly Surroundings FewDescriptors = new() { OpenFiles = 512 };

@@ -61,7 +61,7 @@ public sealed class FairnessTests(SharedServer shared)
         await using var web = await shared.ExposeAsync(service.Port);
         await using var client = await web.ConnectAsync();
 
-        await client.SendAsync($"GET / HTTP/1.1\r\nHost: {web.EndpointId}.example\r\n\r\n");
+        await client.SendAsync($"GET / HTTP/1.1\r\nHost: {web.EndpointId}.localhost\r\n\r\n");
         client.EndSending();
 
         Assert.Equal("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok", await client.ReadToEndAsync());
@@ -81,7 +81,7 @@ public sealed class FairnessTests(SharedServer shared)
             {
                 var client = await RawConnection.ConnectAsync(proxy);
                 _clients.Add(client);
-                await client.SendAsync("GET / HTTP/1.1\r\nHost: hangs.example\r\n\r\n");
+                await client.SendAsync("GET / HTTP/1.1\r\nHost: hangs.localhost\r\n\r\n");
             }
         }
 

@@ -13,6 +13,8 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
     private const string Victim = "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nvictim";
     private const string Trail = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\nX-Forwarded-Host: {0}\r\nForwarded: for=127.0.0.1;host={0};proto=http\r\n";
 
+    private static readonly string[] BaseDomain = ["--proxy.base-domain", "test"];
+
     /// <summary>Responses that are no HTTP, or leave a doubt about where they end.</summary>
     private static readonly string[] BadResponses =
     [
@@ -68,7 +70,7 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
     {
         await using var orders = new Recorder("HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\norders");
         await using var victim = new Recorder(Victim);
-        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port},victim/http://127.0.0.1:{victim.Port}");
+        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port},victim/http://127.0.0.1:{victim.Port}", BaseDomain);
         await using var other = await RawConnection.ConnectAsync(pico.Proxy);
         var served = 0;
 
@@ -98,7 +100,7 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
     public async Task RequestsWithoutADoubt_ReachTheServiceAsExactlyThis()
     {
         await using var orders = new Recorder("HTTP/1.1 200 OK\r\nContent-Length: 0\r\nConnection: close\r\n\r\n") { AnswersAfter = "" };
-        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port}", ["--proxy.base-domain", "test"]);
+        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{orders.Port}", BaseDomain);
 
         foreach (var row in HostileRequests.Good)
         {
@@ -127,7 +129,7 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
                 await connection.SendAsync(path == "/good" ? Victim : BadResponses[int.Parse(path[1..])]);
             }
         });
-        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{service.Port}");
+        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{service.Port}", BaseDomain);
 
         for (var i = 0; i < BadResponses.Length; i++)
         {
@@ -154,7 +156,7 @@ public sealed class HostileTrafficTests(ITestOutputHelper output)
                 await connection.SendAsync(path == "/good" ? Victim : LongResponses[int.Parse(path[1..])].Response);
             }
         });
-        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{service.Port}");
+        await using var pico = await Deployment.StartAsync($"orders/http://127.0.0.1:{service.Port}", BaseDomain);
 
         for (var i = 0; i < LongResponses.Length; i++)
         {

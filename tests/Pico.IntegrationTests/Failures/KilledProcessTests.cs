@@ -27,9 +27,9 @@ public sealed class KilledProcessTests
         await using var pico = await Deployment.StartAsync(
             $"db/tcp://127.0.0.1:{service.Port},web/127.0.0.1:{service.Port}", ["--proxy.ports-file", folder.Write("ports.yaml", $"db: 127.0.0.1:{port}")]);
         await using var forward = await ForwardProcess.StartAsync(pico.Proxy, "db");
-        const string Get = "GET / HTTP/1.1\r\nHost: web.example.com\r\n";
+        const string Get = "GET / HTTP/1.1\r\nHost: web.localhost\r\n";
         (int Port, string Request)[] atServer =
-            [(port, Get), (pico.Proxy.Port, Get + Upgrade), (pico.Proxy.Port, "GET / HTTP/1.0\r\nHost: web.example.com\r\n")];
+            [(port, Get), (pico.Proxy.Port, Get + Upgrade), (pico.Proxy.Port, "GET / HTTP/1.0\r\nHost: web.localhost\r\n")];
         (int Port, string Request)[] ways = killed switch
         {
             "forward" => [(forward.Port, Get)],

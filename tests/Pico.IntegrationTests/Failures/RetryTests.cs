@@ -40,7 +40,7 @@ public sealed class RetryTests(SharedServer shared)
         {
             if (i == 100)
                 await web.Agent.DisposeAsync();
-            await client.SendAsync($"GET / HTTP/1.1\r\nHost: {web.EndpointId}.pico.example\r\n\r\n");
+            await client.SendAsync($"GET / HTTP/1.1\r\nHost: {web.EndpointId}.localhost\r\n\r\n");
             Assert.StartsWith("HTTP/1.1 200 ", await client.ReadHeadAsync(), StringComparison.Ordinal);
             Assert.Equal("ok", await client.ReadTextAsync(2));
         }

@@ -45,7 +45,7 @@ public sealed class SmallMachineTests
 
     private static async Task AskAsync(RawConnection connection)
     {
-        await connection.SendAsync("GET / HTTP/1.1\r\nHost: web.example.com\r\n\r\n");
+        await connection.SendAsync("GET / HTTP/1.1\r\nHost: web.localhost\r\n\r\n");
         Assert.StartsWith("HTTP/1.1 200", await connection.ReadHeadAsync(), StringComparison.Ordinal);
         Assert.Equal("ok", await connection.ReadTextAsync(2));
     }

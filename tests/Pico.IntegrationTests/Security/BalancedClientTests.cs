@@ -17,12 +17,12 @@ public sealed class BalancedClientTests
         await using var forward = await ForwardProcess.StartAsync(new($"http://localhost:{proxy}"), "db");
         string[][] requests =
         [
-            ["-H", "Host: web.example.com"],
-            ["-H", "Host: near.example.com"],
+            ["-H", "Host: web.localhost"],
+            ["-H", "Host: near.localhost"],
             ["-H", "x-pico-endpoint: web"],
             ["-H", "x-pico-endpoint: web", "-H", "Host: pico.example.com"],
-            ["-H", "x-pico-endpoint: web", "-H", "Host: web.example.com"],
-            ["-H", "Host: web.example.com", "-H", "Origin: https://web.example.com"],
+            ["-H", "x-pico-endpoint: web", "-H", "Host: web.localhost"],
+            ["-H", "Host: web.localhost", "-H", "Origin: https://web.localhost"],
         ];
 
         // HTTP/2 has only absolute URLs, which must not arrive as requests to a proxy.

@@ -34,6 +34,6 @@ public sealed class SharedCacheTests
         (await AskAsync("listed")).IsPicoError(403, "address_not_permitted");
 
         Task<CurlResponse> AskAsync(string endpointId, params string[] options) =>
-            Curl.RunAsync([.. options, "-H", $"Host: {endpointId}.example.com", $"http://127.0.0.1:{cache.Port}/"]);
+            Curl.RunAsync([.. options, "-H", $"Host: {endpointId}.localhost", $"http://127.0.0.1:{cache.Port}/"]);
     }
 }

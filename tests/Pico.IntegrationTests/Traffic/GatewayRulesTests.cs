@@ -23,7 +23,7 @@ public sealed class GatewayRulesTests
         string[] options =
         [
             "--proxy.auth.public-key-files", folder.Write("key.pem", TokenIssuer.Pem(issuer)), "--proxy.open-endpoints", "hooks,app",
-            "--proxy.trusted-proxies", "127.0.0.1",
+            "--proxy.trusted-proxies", "127.0.0.1", "--proxy.base-domain", "example.com,other.test",
         ];
         await using var pico = await Deployment.StartAsync($"hooks/{hooks.Port},app/{app.Port}", options);
         var recipe = Guide.Blocks("Authentication at a gateway", "nginx", "tcp-balancer.md")[0]

@@ -11,7 +11,7 @@ public sealed class MutualTlsTests
         using var folder = new TempFolder();
         var root = new TestAuthority("root");
         var middle = new TestAuthority("middle", root);
-        var server = middle.Issue("web.pico.example").WriteTo(folder);
+        var server = middle.Issue("web.localhost").WriteTo(folder);
         var chain = folder.Write("chain.pem", await File.ReadAllTextAsync(server.Certificate, TestContext.Current.CancellationToken)
             + await File.ReadAllTextAsync(middle.WriteTo(folder), TestContext.Current.CancellationToken));
         var client = root.Issue("client").WriteTo(folder);
@@ -24,7 +24,7 @@ public sealed class MutualTlsTests
         await using var nginx = await NginxService.StartAsync("location / { return 200 $request_uri; }");
         await using var pico = await Deployment.StartAsync($"web/http://127.0.0.1:{nginx.Port}", options, shown);
 
-        string[] get = ["--cacert", root.WriteTo(folder), "--resolve", $"web.pico.example:{pico.Proxy.Port}:127.0.0.1", $"https://web.pico.example:{pico.Proxy.Port}/a"];
+        string[] get = ["--cacert", root.WriteTo(folder), "--resolve", $"web.localhost:{pico.Proxy.Port}:127.0.0.1", $"https://web.localhost:{pico.Proxy.Port}/a"];
         Assert.Equal("/a", (await Curl.RunAsync(["--http1.1", "--cert", client.Certificate, "--key", client.Key, .. get])).Succeeded().Text);
         Assert.Equal("/a", (await Curl.RunAsync(["--http2", "--cert", client.Certificate, "--key", client.Key, .. get])).Succeeded().Text);
         Assert.Equal((0, true), Refused(await Curl.RunAsync(get)));

@@ -9,13 +9,13 @@ public sealed class TlsTests
     public async Task ProxyPort_WithTls_SpeaksWhatAlpnChooses()
     {
         using var folder = new TempFolder();
-        var certificate = TestCertificate.WriteSelfSigned(folder, "web.pico.example");
+        var certificate = TestCertificate.WriteSelfSigned(folder, "web.localhost");
         await using var nginx = await NginxService.StartAsync("location / { return 200 \"$http_x_forwarded_proto $request_uri\"; }");
         await using var pico = await Deployment.StartAsync(
             $"web/http://127.0.0.1:{nginx.Port}",
             server: ["--proxy.tls.certificate-file", certificate.Certificate, "--proxy.tls.key-file", certificate.Key]);
-        var url = $"https://web.pico.example:{pico.Proxy.Port}/a%2Fb";
-        string[] curl = ["--cacert", certificate.Certificate, "--resolve", $"web.pico.example:{pico.Proxy.Port}:127.0.0.1", url];
+        var url = $"https://web.localhost:{pico.Proxy.Port}/a%2Fb";
+        string[] curl = ["--cacert", certificate.Certificate, "--resolve", $"web.localhost:{pico.Proxy.Port}:127.0.0.1", url];
 
         var two = await Curl.RunAsync(["--http2", .. curl]);
         var one = await Curl.RunAsync(["--http1.1", .. curl]);

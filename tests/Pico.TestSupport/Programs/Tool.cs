@@ -5,6 +5,7 @@ public sealed record Tool(string Program, string Package)
 {
     public static Tool Apache { get; } = new("apache2", "apache2-bin");
     public static Tool Bash { get; } = new("bash", "bash");
+    public static Tool Caddy { get; } = new("caddy", "caddy");
     public static Tool Chromium { get; } = new("chromium-headless-shell", "chromium-headless-shell"); // the whole browser takes much more CPU
     public static Tool Compiler { get; } = new("cc", "gcc libc6-dev");
     public static Tool Alertmanager { get; } = new("prometheus-alertmanager", "prometheus-alertmanager");

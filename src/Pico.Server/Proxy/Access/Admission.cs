@@ -26,7 +26,7 @@ internal static class Admission
     /// <summary>True if a request that Host has routed may have got <paramref name="verdict"/> because it meant another endpoint.</summary>
     public static bool MayBeMisrouted(in AdmissionVerdict verdict) => verdict is
     {
-        Problem: ProblemCase.Usual,
+        Problem: ProblemCase.Usual or ProblemCase.NoBaseDomain,
         Error: ProxyError.MissingEndpoint or ProxyError.InvalidEndpoint or ProxyError.NoAvailableUpstreams or ProxyError.EndpointNotPermitted,
     };
 
@@ -38,7 +38,7 @@ internal static class Admission
     {
         if (facts.Pass is not null)
             return false;
-        if (facts.PortHasKeys && (facts.IsAtOtherHost || facts.MayMeanOtherNetwork))
+        if (facts.PortHasKeys && facts.IsAtOtherHost)
             return true;
         var anonymous = facts.Admitted with { Token = null };
         return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token;
@@ -54,9 +54,7 @@ internal static class Admission
             return new(ErrorOf(facts.Token, facts.Name), EndpointPolicy.None, null, null) { Problem = problem };
         }
 
-        if (facts.MayMeanOtherNetwork && !facts.Name.IsEmpty && !facts.Token.IsValid) // 0
-            return Decide(WithoutEndpoint(facts, ProxyError.MissingEndpoint) with { Name = default, PortNeedsToken = facts.PortHasKeys }, offline);
-        if (IsStranger(facts))
+        if (IsStranger(facts)) // 0
             return new(ProxyError.AddressNotPermitted, EndpointPolicy.None, facts.Endpoint, null) { Problem = ProblemCase.NotPublished };
         if (facts.IsAtOtherHost && ErrorOf(facts.Token, facts.Name) is not ProxyError.None and var lack)
             return RefuseAtOtherHost(facts, lack);
@@ -67,7 +65,8 @@ internal static class Admission
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
             // The client must not learn that the endpoint exists, so answer and count as for an unknown endpoint.
-            return Decide(WithoutEndpoint(facts, ProxyError.NoAvailableUpstreams), offline) with { IsPrivate = refusal == AccessRefusal.Private };
+            var unknown = facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = ProxyError.NoAvailableUpstreams };
+            return Decide(unknown, offline) with { IsPrivate = refusal == AccessRefusal.Private };
         }
 
         var error = FindError(facts, refusal);
@@ -94,10 +93,7 @@ internal static class Admission
     /// <summary>True if the port lets a client without a token ask for the endpoint. A resume is held only to this, since its agent judges the rest.</summary>
     public static bool PassesPort(in AdmissionFacts facts) => !facts.PortNeedsToken && !facts.IsAtOtherHost && !IsStranger(facts);
 
-    private static AdmissionFacts WithoutEndpoint(AdmissionFacts facts, ProxyError error) =>
-        facts with { Endpoint = null, Policy = EndpointPolicy.None, RoutingError = error };
-
-    // Where the port asks for a token anyway, the usual answer does not reveal that the host's endpoint exists.
+    // Where the port asks for a token anyway, another host would not help.
     private static AdmissionVerdict RefuseAtOtherHost(in AdmissionFacts facts, ProxyError lack)
     {
         var error = facts.PortHasKeys ? lack : ProxyError.EndpointNotPermitted;
@@ -109,8 +105,8 @@ internal static class Admission
     {
         if (error == ProxyError.AddressNotPermitted && facts.Rule.Networks is [])
             return ProblemCase.AdmitsNobody;
-        if (error == ProxyError.MissingEndpoint && facts.MayMeanOtherNetwork)
-            return ProblemCase.ProxyRequest;
+        if (error == ProxyError.MissingEndpoint && facts.LacksBaseDomain)
+            return ProblemCase.NoBaseDomain;
         var lacksToken = error == ProxyError.Unauthorized && !IsForPico(facts.Token);
         if (facts.Rule.TakesBasic)
             return lacksToken && facts.HasOtherAuthorization ? ProblemCase.PasswordReplaced : ProblemCase.AsksForPassword;

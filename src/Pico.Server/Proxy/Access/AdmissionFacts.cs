@@ -55,11 +55,8 @@ internal ref struct AdmissionFacts
     /// </summary>
     public bool MayAskForLogin { get; set; }
 
-    /// <summary>
-    /// The name is from an absolute URL, and there is no base domain. That host is probably in a customer's network, and would match an endpoint by
-    /// accident. Only a token shows that the client means the endpoint.
-    /// </summary>
-    public bool MayMeanOtherNetwork { get; set; }
+    /// <summary>The request names no endpoint, but its host would if its domain were in <c>proxy.base-domain</c>.</summary>
+    public bool LacksBaseDomain { get; set; }
 
     /// <summary>The client asks for a TCP stream, and not for an HTTP response.</summary>
     public bool IsTcp { get; set; }

@@ -16,6 +16,9 @@ internal readonly record struct AdmissionVerdict(ProxyError Error, EndpointPolic
     /// <summary>How the refusal is worded.</summary>
     public ProblemCase Problem { get; init; }
 
+    /// <summary>The request's host, if that is why it is refused. It is a valid DNS name in lower case, so messages can quote it.</summary>
+    public string? Host { get; init; }
+
     /// <summary>For the operator alone: the endpoint exists, and is hidden from the client because it is private.</summary>
     public bool IsPrivate { get; init; }
 }

@@ -12,10 +12,9 @@ internal static class ProblemRemedies
     public static (string Cause, string Remedy) Of(ProxyError error) => error switch
     {
         ProxyError.MissingEndpoint => (
-            "The request has no `x-pico-endpoint` header, and its `Host` is an IP address or has no dot. "
-            + "With `proxy.base-domain`, the host must be exactly one label followed by that domain. "
-            + "Without it, the host of an absolute URL selects an endpoint only for a client with a token.",
-            "Send the header, or a `Host` whose first label is the endpoint ID. Configure your load balancer to preserve `Host`."),
+            "The request has no `x-pico-endpoint` header, and its `Host` is not one label followed by a [base domain](security.md#published-hostnames). "
+            + "A name in `own-hosts` selects no endpoint either.",
+            "Send the header, or add the domain that the response names to `proxy.base-domain`. Configure your load balancer to preserve `Host`."),
         ProxyError.InvalidEndpoint => (
             "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice with different values.",
             "Fix the client, or the proxy that repeats the header."),
@@ -37,7 +36,8 @@ internal static class ProblemRemedies
             "The token's `pico.endpoints` claim does not include this ID, or no PicoCustomer or PicoWorkloadCluster lists the pod's ServiceAccount for it. "
             + "Or the client has no token, and [its host names another endpoint](security.md#published-hostnames). "
             + "The response does not reveal whether the endpoint exists.",
-            "Correct the ID or the host, issue a token for it, or add the ServiceAccount to `clients`."),
+            "Correct the ID or the host, issue a token for it, or add the ServiceAccount to `clients`. "
+            + "If the host is the servers' own, add it to `own-hosts`."),
         ProxyError.AddressNotPermitted => (
             "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead. "
             + "With `access=nobody`, every client gets this error. "

@@ -29,12 +29,13 @@ internal static class ProblemResponse
 
     /// <summary>
     /// Writes a whole HTTP/1.1 response. <paramref name="headOnly"/>: the request was HEAD. <paramref name="close"/>: the connection ends after it.
-    /// <paramref name="token"/>: what became of the client's token.
+    /// <paramref name="token"/>: what became of the client's token. <paramref name="host"/>: the host that is the cause, if any.
     /// </summary>
     public static void WriteHttp11(
-        IBufferWriter<byte> output, ProxyError error, bool headOnly, bool close, DateTimeOffset now, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual)
+        IBufferWriter<byte> output, ProxyError error, bool headOnly, bool close, DateTimeOffset now, in TokenResult token = default,
+        ProblemCase problem = ProblemCase.Usual, string? host = null)
     {
-        var prepared = Prepare(error, token, problem);
+        var prepared = Prepare(error, token, problem, host);
         output.Write(prepared.Head.Span);
         if (close)
             output.Write("Connection: close\r\n"u8);
@@ -48,9 +49,10 @@ internal static class ProblemResponse
     }
 
     /// <summary>Answers <paramref name="context"/> with <paramref name="error"/>. The response must not have begun.</summary>
-    public static Task WriteAsync(HttpContext context, ProxyError error, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual)
+    public static Task WriteAsync(
+        HttpContext context, ProxyError error, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual, string? host = null)
     {
-        var prepared = Prepare(error, token, problem);
+        var prepared = Prepare(error, token, problem, host);
         var response = context.Response;
         response.Clear();
         response.StatusCode = prepared.Status;
@@ -85,10 +87,10 @@ internal static class ProblemResponse
         && HopByHop.AddExpectations(Expectation.None, Encoding.Latin1.GetBytes(context.Request.Headers.Expect.ToString())) == Expectation.Continue
         && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true };
 
-    private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem) =>
+    private static Prepared Prepare(ProxyError error, in TokenResult token, ProblemCase problem, string? host) =>
         problem is ProblemCase.AsksForLogin or ProblemCase.RefusesLogin ? NoLogin
-        : error is ProxyError.Unauthorized or ProxyError.TokenExpired && token.Reason is { Length: > 0 } ? new Prepared(error, token, problem)
-        : problem is not (ProblemCase.Usual or ProblemCase.AsksForPassword) ? new Prepared(error, default, problem)
+        : error is ProxyError.Unauthorized or ProxyError.TokenExpired && token.Reason is { Length: > 0 } ? new Prepared(error, token, problem, host)
+        : problem is not (ProblemCase.Usual or ProblemCase.AsksForPassword) ? new Prepared(error, default, problem, host)
         : All[(int)error];
 
     private readonly struct Prepared
@@ -103,7 +105,7 @@ internal static class ProblemResponse
         public readonly ReadOnlyMemory<byte> Head;
         public readonly ReadOnlyMemory<byte> Body;
 
-        public Prepared(ProxyError error, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual)
+        public Prepared(ProxyError error, in TokenResult token = default, ProblemCase problem = ProblemCase.Usual, string? host = null)
         {
             Status = StatusOf(error, problem);
             Code = ProxyErrors.Code(error);
@@ -112,7 +114,7 @@ internal static class ProblemResponse
                 : problem is ProblemCase.AsksForPassword or ProblemCase.PasswordReplaced or ProblemCase.AsksForLogin ? "Basic realm=\"pico\""
                 : AuthProblems.Challenge(token);
             IsForNow = error is ProxyError.RateLimited or ProxyError.Overloaded;
-            (Title, Detail) = ProblemTexts.Of(error, problem);
+            (Title, Detail) = ProblemTexts.Of(error, problem, host);
             if (!string.IsNullOrEmpty(token.Reason))
                 Detail = problem is ProblemCase.PasswordReplaced or ProblemCase.OtherHost ? $"{token.Reason}. {Detail}" : token.Reason;
             Body = WriteBody(Title, Status, Code, Detail);

@@ -64,7 +64,8 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         var routingError = endpoints.Find(endpointId, isAtOwnPort: client.Entrance == TcpEntrance.OwnPort, out var endpoint);
         var name = routingError == ProxyError.InvalidEndpoint ? "" : endpointId;
         facts = FactsOf(client, caller, name, endpoint, endpoint?.Policy ?? EndpointPolicy.None, routingError);
-        return Admission.Decide(facts, endpoints.Offline);
+        var verdict = Admission.Decide(facts, endpoints.Offline);
+        return verdict.Problem == ProblemCase.OtherHost ? verdict with { Host = client.Host!.FindOtherHost(endpointId) } : verdict;
     }
 
     /// <summary>The facts of a client that asks for a TCP stream, or resumes one. Its token and addresses are those of <paramref name="caller"/>.</summary>
@@ -131,10 +132,12 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
     private void AddFactsOf(RequestHead head, in ClientContext client, ref AdmissionFacts facts)
     {
         var isRoutedByHeader = client.EndpointId is null && head.Has(KnownHeader.PicoEndpoint);
-        facts.IsAtOtherHost = isRoutedByHeader && !facts.Name.IsEmpty && endpoints.NamesOther(head.Host, facts.Name);
-        facts.MayMeanOtherNetwork = head.IsAbsolute && !endpoints.HasBaseDomain && IsRoutedByHost(head, client);
+        facts.IsAtOtherHost = isRoutedByHeader && !facts.Name.IsEmpty && endpoints.Hosts.NamesOther(head.Host, facts.Name);
+        facts.LacksBaseDomain = facts.RoutingError == ProxyError.MissingEndpoint && endpoints.Hosts.CouldNameEndpoint(head.Host);
         facts.IsPreflight = head.IsPreflight();
         facts.MayAskForLogin = MayAskForLogin(head, client);
+        if (facts.LacksBaseDomain)
+            facts.PortNeedsToken = facts.MayAskForLogin; // no token would help, but a proxy login names an endpoint
         facts.Pass = client.Pass;
         if (facts.NeedsOrigin || access.Streams.IsEnabled)
             facts.Origin = OriginOf(head, client, facts.JudgesOrigin);
@@ -172,6 +175,8 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
 
     private void ReportRefusal(RequestHead head, AdmittedRequest request, in AdmissionFacts facts, bool isObserved)
     {
+        if (request.Verdict.Problem is ProblemCase.OtherHost or ProblemCase.NoBaseDomain)
+            request.Verdict = request.Verdict with { Host = EndpointResolver.Normalize(head.Host) };
         access.Report(facts, request.Verdict);
         if (isObserved)
             request.Note = access.Explain(facts, request.Verdict);

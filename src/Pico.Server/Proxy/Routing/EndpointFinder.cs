@@ -1,4 +1,3 @@
-using Pico.Server.Auth.Catalog;
 using Pico.Server.Errors;
 using Pico.Server.Proxy.Requests;
 using Pico.Server.Proxy.Wire;
@@ -16,8 +15,8 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
     /// <inheritdoc cref="RouteTable.Offline"/>
     public OfflineEndpoints Offline => routes.Offline;
 
-    /// <inheritdoc cref="EndpointResolver.HasBaseDomain"/>
-    public bool HasBaseDomain => resolver.HasBaseDomain;
+    /// <summary>What hosts mean.</summary>
+    public EndpointResolver Hosts => resolver;
 
     /// <summary>Finds it for a request. <paramref name="bound"/> is its ID whatever the headers say, unless that is null. Allocates nothing.</summary>
     public ProxyError Find(RequestHead head, string? bound, out EndpointName name, out EndpointUpstreams? endpoint)
@@ -38,30 +37,6 @@ internal sealed class EndpointFinder(EndpointResolver resolver, RouteTable route
         var isFound = isAtOwnPort ? routes.TryGet(endpointId, out endpoint) : routes.TryRoute(endpointId, out endpoint);
         return isFound ? ProxyError.None : ProxyError.NoAvailableUpstreams;
     }
-
-    /// <summary>
-    /// True if <paramref name="host"/> names an endpoint other than <paramref name="target"/>. A gateway that publishes this host has then not
-    /// published the target. Allocates nothing for a host that was seen lately.
-    /// </summary>
-    public bool NamesOther(ReadOnlySpan<byte> host, ReadOnlySpan<char> target)
-    {
-        EndpointName named = default;
-        return resolver.TryTakeNamingHost(host, ref named) && IsOther(named.Span, target);
-    }
-
-    /// <inheritdoc cref="NamesOther(ReadOnlySpan{byte}, ReadOnlySpan{char})"/>
-    public bool NamesOther(string? host, ReadOnlySpan<char> target)
-    {
-        EndpointName named = default;
-        return resolver.TryTakeNamingHost(host.AsSpan(), ref named) && IsOther(named.Span, target);
-    }
-
-    // Without a base domain, the first label of the server's own name is a valid ID too.
-    private bool IsOther(ReadOnlySpan<char> label, ReadOnlySpan<char> target) =>
-        !label.Equals(target, StringComparison.OrdinalIgnoreCase) && (resolver.HasBaseDomain || IsKnown(label));
-
-    private bool IsKnown(ReadOnlySpan<char> label) =>
-        routes.TryRoute(label, out _) || routes.Offline.Find(label) is not null || routes.Catalog.Find(label).Owner != OwnerKind.None;
 
     private ProxyError TakeName(RequestHead head, ref EndpointName name)
     {

@@ -22,11 +22,10 @@ namespace Pico.Server.Tcp.Sni;
 /// closed" fires then, so it ends nothing here.
 /// </summary>
 internal sealed partial class TlsPassthrough(
-    TcpAdmission admission, Relay relay, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time, ILogger<TlsPassthrough> logger)
+    TcpAdmission admission, Relay relay, EndpointResolver hosts, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time,
+    ILogger<TlsPassthrough> logger)
 {
     private const int MaxNameLength = 255; // of a DNS name (RFC 1035 2.3.4)
-
-    private readonly EndpointResolver _resolver = new(options.BaseDomain);
 
     /// <summary>Serves one connection.</summary>
     public async Task OnConnectionAsync(ConnectionContext connection)
@@ -87,7 +86,7 @@ internal sealed partial class TlsPassthrough(
     private string? Endpoint(string serverName)
     {
         EndpointName name = default;
-        return _resolver.TakeHost(serverName, ref name) == ProxyError.None ? name.Span.ToString().ToLowerInvariant() : null;
+        return hosts.TakeServerName(serverName, ref name) == ProxyError.None ? name.Span.ToString().ToLowerInvariant() : null;
     }
 
     // The name, or the alert to end with; neither when nothing came.

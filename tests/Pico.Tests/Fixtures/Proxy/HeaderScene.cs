@@ -32,7 +32,7 @@ internal sealed record SentRequest(string Method, IReadOnlyList<(string Name, st
 internal sealed class HeaderScene : IAsyncDisposable
 {
     /// <summary>Both services have this host, so that their headers can be compared. The server's header names the endpoint.</summary>
-    public const string Host = "shop.test";
+    public const string Host = "shop.example";
 
     private TestServer _server = null!;
     private TestService _http2Service = null!;

@@ -22,7 +22,7 @@ internal sealed class WaysIn : IAsyncDisposable
     public const string Fresh = "fresh HTTP/1.1", HandedOver = "handed over", Http2 = "HTTP/2", OwnPort = "own port";
 
     /// <summary>Is answered by Pico itself, on the general path, which has the connection from then on.</summary>
-    private const string HandOver = "OPTIONS * HTTP/1.1\r\nHost: orders.test\r\nMax-Forwards: 0\r\n";
+    private const string HandOver = "OPTIONS * HTTP/1.1\r\nHost: orders.test\r\nx-pico-endpoint: orders\r\nMax-Forwards: 0\r\n";
 
     private readonly Dictionary<string, int> _ports = [];
     private TestServer _server = null!;

@@ -27,8 +27,15 @@ internal sealed class Site(TestCluster cluster, int nodes, string way) : IAsyncD
 
     private bool IsServiceHttp2 => way.EndsWith('2');
 
-    public static async Task<Site> StartAsync(string way = Lean, int nodes = 1, Action<ServerOptions>? configure = null) =>
-        new(await TestCluster.StartAsync(nodes, configure), nodes, way);
+    public static async Task<Site> StartAsync(string way = Lean, int nodes = 1, Action<ServerOptions>? configure = null)
+    {
+        var started = await TestCluster.StartAsync(nodes, options =>
+        {
+            options.OwnHosts = ["pico.example.com"];
+            configure?.Invoke(options);
+        });
+        return new(started, nodes, way);
+    }
 
     /// <summary>Starts a service that answers with its name. It returns each header of the request as <c>got-NAME</c>, and each <c>say-NAME</c> as <c>NAME</c>.</summary>
     public async Task<int> AddServiceAsync(string name = "service", RequestDelegate? before = null)

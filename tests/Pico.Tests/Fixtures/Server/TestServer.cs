@@ -18,9 +18,12 @@ internal sealed class TestServer : IAsyncDisposable
 
     public PicoServer Server { get; }
 
+    /// <summary>The domains under which the tests' requests name their endpoints.</summary>
+    public static IReadOnlyList<string> BaseDomains { get; } = ["test", "example.com"];
+
     public static ServerOptions Options() => new()
     {
-        Proxy = new() { BindAddress = "127.0.0.1:0" },
+        Proxy = new() { BindAddress = "127.0.0.1:0", BaseDomains = BaseDomains },
         Upstream = new() { BindAddress = "127.0.0.1:0" },
         Admin = new() { BindAddress = "127.0.0.1:0" },
         Cluster = { BindAddress = "" },

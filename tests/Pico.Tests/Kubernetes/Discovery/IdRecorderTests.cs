@@ -3,7 +3,6 @@ using Pico.Core.Customers;
 using Pico.Model;
 using Pico.Model.Catalog;
 using Pico.Server.Auth.Catalog;
-using Pico.Server.Proxy.Routing;
 using Pico.Server.Upstreams;
 using Pico.Tests.Fixtures.Kubernetes;
 using Pico.Tests.Fixtures.Server;
@@ -291,16 +290,6 @@ public sealed class IdRecorderTests : IAsyncDisposable
 
         await Api.WaitAsync(_ => Api.Get(RegistryScene.Path)!["metadata"]!["annotations"]?[Annotation] is null, "the annotation is gone");
         Assert.Equal("later=other orders=shop", _scene.Entries);
-    }
-
-    [Fact(Timeout = 120_000)]
-    public async Task RecordedId_WithoutAnAgent_IsKnownToTheRuleForHosts()
-    {
-        _scene.Edit("orders: shop");
-        var finder = (await _scene.StartAsync()).Get<EndpointFinder>();
-
-        Assert.True(finder.NamesOther("orders.example.com", "secret"));
-        Assert.False(finder.NamesOther("pico.example.com", "secret"));
     }
 
     private static IIdRegistry RecordOf(TestServer server) => server.Get<EndpointCatalog>().ClaimSource!.Registry!;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.WebSockets;
+using Pico.Server.Proxy.Routing;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 
@@ -34,9 +35,14 @@ public sealed class WebPageTests
     [InlineData("/status", "[::1]:8003", false, HttpStatusCode.OK)]
     [InlineData("/status", "10.1.2.3", false, HttpStatusCode.OK)]
     [InlineData("/status", null, false, HttpStatusCode.OK)]
+    [InlineData("/status", "BOX.example.:8003", false, HttpStatusCode.OK)]
+    [InlineData("/status", "a.box.example", false, HttpStatusCode.Forbidden)]
+    [InlineData("/metrics", "host.docker.internal:8003", false, HttpStatusCode.OK)]
+    [InlineData("/metrics", "host.containers.internal:8003", false, HttpStatusCode.OK)]
+    [InlineData("/metrics", "host.lima.internal:8003", false, HttpStatusCode.OK)]
     public async Task AdminPort_WithoutTokens_RefusesAForeignHostFromLoopback(string path, string? host, bool hasAuth, HttpStatusCode status)
     {
-        await using var server = await TestServer.StartAsync(o => o.Admin.Auth.Secret = hasAuth ? TokenMint.Secret : "");
+        await using var server = await TestServer.StartAsync(o => (o.Admin.Auth.Secret, o.OwnHosts) = (hasAuth ? TokenMint.Secret : "", ["box.example"]));
         using var client = new HttpClient();
         client.DefaultRequestHeaders.Host = host ?? Dns.GetHostName();
         client.DefaultRequestHeaders.Authorization = new("Bearer", TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow()));
@@ -44,5 +50,16 @@ public sealed class WebPageTests
         using var response = await client.GetAsync($"http://{server.Server.AdminAddress}{path}", PortClients.Stop);
 
         Assert.Equal(status, response.StatusCode);
+        var body = await response.Content.ReadAsStringAsync(PortClients.Stop);
+        Assert.Equal(status == HttpStatusCode.Forbidden, body.Contains("--own-hosts", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData("pico-admin", true)]
+    [InlineData("pico-admin.dev.svc", true)]
+    [InlineData("pico-admin.dev.svc.cluster.local", true)]
+    [InlineData("pico-admin.dev", false)]
+    [InlineData("pico-proxy.dev", false)]
+    public void ChartsService_IsTrusted_UnlessAStrangerCanRegisterItsName(string host, bool isTrusted) =>
+        Assert.Equal(isTrusted, new OwnHosts([], ["pico-gossip.dev.svc.cluster.local:8002"]).IsTrusted(host));
 }

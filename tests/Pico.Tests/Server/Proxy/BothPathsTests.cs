@@ -33,7 +33,7 @@ public sealed class BothPathsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _server = await TestServer.StartAsync(o => o.Proxy.BaseDomain = "test", _log);
+        _server = await TestServer.StartAsync(loggers: _log);
         _agent = await TestAgent.ConnectAsync(_server, serve: AnswerAsync);
         Assert.Null(await _agent.RegisterAsync("orders", EndpointProtocol.Http));
     }

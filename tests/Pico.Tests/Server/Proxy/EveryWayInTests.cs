@@ -102,7 +102,7 @@ public sealed class EveryWayInTests
     [MemberData(nameof(Ways))]
     public async Task Request_OfEachRow_HasItsOutcome_AndReachesTheServiceOnlyIfItIsAdmitted(string way, bool hasAuth)
     {
-        await using var ways = await StartAsync(hasAuth, o => o.Proxy.BaseDomain = "test");
+        await using var ways = await StartAsync(hasAuth);
         var (expected, found) = (new List<string>(), new List<string>());
 
         foreach (var row in Table.Where(row => row.OutcomeOf(way, hasAuth) != Unsayable))

@@ -56,7 +56,7 @@ public sealed class HandedOverRequestTests
     /// <summary>Sends <paramref name="request"/> and no more; gives what came until the server closed, and the head that the service got.</summary>
     private static async Task<(string Answer, string Seen)> ExchangeAsync(string request)
     {
-        await using var server = await ProxyTestServer.StartAsync(new() { BaseDomain = "example.com" });
+        await using var server = await ProxyTestServer.StartAsync();
         var seen = "";
         await server.AddAsync("a", EndpointProtocol.Http, ProxyTestServer.Script(Ok, head => seen = head));
         using var client = new TcpClient();

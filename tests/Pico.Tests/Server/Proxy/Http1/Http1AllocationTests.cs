@@ -47,7 +47,7 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
 
     [Fact]
     public Task Header_AtAHostThatNamesNoEndpoint_AllocatesNothing() => AssertNothingAllocated(
-        Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: public.test\r\n{Header}\r\n"), Ok,
+        Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.corp\r\n{Header}\r\n"), Ok,
         hidden: Header.Length, added: "Vary: x-pico-endpoint\r\n".Length);
 
     [Theory]

@@ -204,8 +204,7 @@ public sealed class Http1RelayTests
             {
                 seen.SetResult(head);
                 return Ok;
-            },
-            new() { BaseDomain = "test" });
+            });
         var client = harness.Connect();
 
         await client.SendAsync("GET http://orders.test:81?a=%2F HTTP/1.1\r\nHost: other.test\r\n\r\n");

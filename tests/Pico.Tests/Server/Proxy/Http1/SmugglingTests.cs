@@ -100,8 +100,7 @@ public sealed class SmugglingTests
                 got.SetResult(await stream.ReadAsync(expected.Length));
                 await stream.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n");
                 await stream.ReadHeadAsync();
-            },
-            new() { BaseDomain = "test" });
+            });
         var client = harness.Connect();
 
         await client.SendAsync(request);

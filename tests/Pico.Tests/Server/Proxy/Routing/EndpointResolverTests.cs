@@ -4,7 +4,7 @@ using Pico.Server.Proxy.Routing;
 
 namespace Pico.Tests.Server.Proxy.Routing;
 
-/// <summary>Both forms, bytes and strings, follow the same rules; each case is asked of both.</summary>
+/// <summary>Each case is asked as the host of a request, and as a TLS server name.</summary>
 public sealed class EndpointResolverTests
 {
     [Theory]
@@ -33,11 +33,21 @@ public sealed class EndpointResolverTests
     public void Header_RepeatedWithAnotherValue_IsInvalid() => AssertFails("", ["orders", "billing"], "", ProxyError.InvalidEndpoint);
 
     [Theory]
+    [InlineData("orders.localhost", "orders")]
+    [InlineData("Orders.LOCALHOST:8000", "Orders")]
+    [InlineData("orders.localhost.:80", "orders")]
+    public void Host_WithoutABaseDomain_NamesAnEndpointUnderLocalhost(string host, string expected) => AssertResolves("", [], host, expected);
+
+    [Theory]
     [InlineData("orders.example.com", "orders")]
     [InlineData("Orders.example.com:8000", "Orders")]
     [InlineData("orders.example.com.", "orders")]
-    [InlineData("orders.localhost.:80", "orders")]
-    public void Host_FirstLabelNamesTheEndpoint(string host, string expected) => AssertResolves("", [], host, expected);
+    [InlineData("wiki.storage.localhost", "wiki")]
+    public void OtherDomain_WithoutABaseDomain_NamesAnEndpointOnlyAsAServerName(string host, string expected)
+    {
+        Assert.Equal((ProxyError.MissingEndpoint, ""), Bytes("", [], host));
+        Assert.Equal((ProxyError.None, expected), Text("", host));
+    }
 
     [Theory]
     [InlineData("")]
@@ -52,9 +62,9 @@ public sealed class EndpointResolverTests
     public void Host_AddressOrWithoutDot_IsMissing(string host) => AssertFails("", [], host, ProxyError.MissingEndpoint);
 
     [Theory]
-    [InlineData(".example.com")]
-    [InlineData("-x.example.com")]
-    [InlineData("a_b.example.com")]
+    [InlineData(".localhost")]
+    [InlineData("-x.localhost")]
+    [InlineData("a_b.localhost")]
     public void Host_MalformedLabel_IsInvalid(string host) => AssertFails("", [], host, ProxyError.InvalidEndpoint);
 
     [Theory]
@@ -67,9 +77,52 @@ public sealed class EndpointResolverTests
     [InlineData("a.orders.pico.example.com")]
     [InlineData("pico.example.com")]
     [InlineData("orderspico.example.com")]
+    [InlineData("orders.localhost")]
     [InlineData("orders.pico.example.com.evil.org")]
     public void BaseDomain_AnythingElse_IsMissing(string host) =>
         AssertFails("pico.example.com", [], host, ProxyError.MissingEndpoint);
+
+    [Theory]
+    [InlineData("orders.example.com", "orders")]
+    [InlineData("orders.eu.example.com", "orders")]
+    [InlineData("eu.example.com", "eu")]
+    [InlineData("orders.example.org", "orders")]
+    public void BaseDomains_InEitherOrder_WorkTogether(string host, string expected)
+    {
+        AssertResolves("example.com,eu.example.com,.example.org.", [], host, expected);
+        AssertResolves("example.org,eu.example.com,example.com", [], host, expected);
+    }
+
+    [Theory]
+    [InlineData("example.com", "OWN.example.com.:443")]
+    [InlineData("example.com", "xn--bcher-kva.example.com")]
+    [InlineData("pico", "pico-proxy.pico")]
+    [InlineData("pico.svc", "pico-proxy.pico.svc:8000")]
+    [InlineData("pico.svc.cluster.local", "pico-proxy.pico.svc.cluster.local.:8000")]
+    [InlineData("docker.internal", "host.docker.internal")]
+    [InlineData("containers.internal", "host.containers.internal")]
+    [InlineData("lima.internal", "host.lima.internal")]
+    public void OwnHost_UnderABaseDomain_NamesNoEndpoint(string baseDomain, string host)
+    {
+        AssertFails(baseDomain, [], host, ProxyError.MissingEndpoint);
+        AssertResolves(baseDomain, [], $"orders.{baseDomain}", "orders");
+    }
+
+    [Theory]
+    [InlineData("Orders.example.com.:8000", true)]
+    [InlineData("edge-web.jobs", true)]
+    [InlineData("own.example.com", false)]
+    [InlineData("pico-proxy.pico", false)]
+    [InlineData("localhost:8000", false)]
+    [InlineData("10.0.0.1", false)]
+    [InlineData("[::1]", false)]
+    [InlineData("orders.$(reboot).com", false)]
+    [InlineData("", false)]
+    public void BaseDomain_IsAdvised_OnlyForADnsNameThatIsNotTheServers(string host, bool isAdvised) =>
+        Assert.Equal(isAdvised, CreateResolver("").CouldNameEndpoint(Encoding.ASCII.GetBytes(host)));
+
+    private static EndpointResolver CreateResolver(string baseDomains) =>
+        new(baseDomains.Split(','), new(["own.example.com", "bücher.example.com."], ["10.0.0.1", "pico-gossip.pico.svc.cluster.local:8002"]));
 
     private static void AssertResolves(string baseDomain, string[] headers, string host, string expected)
     {
@@ -87,7 +140,7 @@ public sealed class EndpointResolverTests
 
     private static (ProxyError Error, string Name) Bytes(string baseDomain, string[] headers, string host)
     {
-        var resolver = new EndpointResolver(baseDomain);
+        var resolver = CreateResolver(baseDomain);
         EndpointName name = default;
         foreach (var header in headers)
         {
@@ -103,7 +156,7 @@ public sealed class EndpointResolverTests
     private static (ProxyError Error, string Name) Text(string baseDomain, string host)
     {
         EndpointName name = default;
-        var error = new EndpointResolver(baseDomain).TakeHost(host, ref name);
+        var error = CreateResolver(baseDomain).TakeServerName(host, ref name);
         return (error, name.Span.ToString());
     }
 }

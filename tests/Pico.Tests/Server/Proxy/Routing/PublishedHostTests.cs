@@ -1,4 +1,6 @@
-using Pico.Server.Proxy.Routing;
+using System.Net;
+using System.Text.RegularExpressions;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Proxy;
@@ -13,8 +15,9 @@ namespace Pico.Tests.Server.Proxy.Routing;
 public sealed class PublishedHostTests
 {
     private const string Refused = "403 endpoint_not_permitted";
+    private const string Missing = "400 missing_endpoint";
 
-    public static MatrixTheoryData<string, string> WaysAndDomains => new([Fresh, HandedOver, WaysIn.Http2], ["", "test"]);
+    public static MatrixTheoryData<string, string> WaysAndDomains => new([Fresh, HandedOver, WaysIn.Http2], ["localhost", "test"]);
 
     public static TheoryData<string> Ways => [Fresh, HandedOver, WaysIn.Http2];
 
@@ -27,7 +30,7 @@ public sealed class PublishedHostTests
         tls.Write(authority.Issue("pico.example.com"));
         await using var server = await TestServer.StartAsync(options =>
         {
-            options.Proxy.BaseDomain = "example.com";
+            options.Proxy.BaseDomains = ["example.com"];
             tls.Set(options.Proxy.Tls);
         });
 
@@ -44,26 +47,28 @@ public sealed class PublishedHostTests
     {
         await using var ways = await StartAsync(hasAuth: false, o =>
         {
-            o.Proxy.BaseDomain = domain;
+            (o.Proxy.BaseDomains, o.OwnHosts) = (domain == "localhost" ? [] : [domain], [$"fenced.{domain}"]);
             ((TestClaims)o.Upstream.Auth.ClaimSource!).Claim("recorded", "shop");
         });
         (string Host, string Outcome)[] cases =
         [
-            ("ORDERS.test", "200"),
+            ($"ORDERS.{domain}", "200"),
             ("localhost:8000", "200"),
             ("10.0.0.1:8000", "200"),
             ("pico.example.com", "200"),
-            ("unknown.test", domain == "" ? "200" : Refused),
-            ("db.test", Refused),
-            ("DB.test.:8000", Refused),
-            ($"db.{new string('a', 400)}.com", domain == "" ? Refused : "200"),
-            ("nobody.test", Refused),
-            ("recorded.test", Refused),
+            ("db.example.com", "200"),
+            ($"fenced.{domain}", "200"),
+            ($"db.{new string('a', 400)}.com", "200"),
+            ($"unknown.{domain}", Refused),
+            ($"db.{domain}", Refused),
+            ($"DB.{domain}.:8000", Refused),
+            ($"nobody.{domain}", Refused),
+            ($"recorded.{domain}", Refused),
         ];
 
         foreach (var (host, outcome) in cases)
             Assert.Equal((host, outcome), (host, await ways.AskAsync(way, "orders", Get(host))));
-        Assert.Equal(Refused, await ways.AskAsync(way, "orders", Get("db.test", "unknown")));
+        Assert.Equal(Refused, await ways.AskAsync(way, "orders", Get($"db.{domain}", "unknown")));
     }
 
     [Theory(Timeout = 120_000)]
@@ -88,24 +93,25 @@ public sealed class PublishedHostTests
     [InlineData(HandedOver, false, "test", "200")]
     public async Task ProxyRequest_IsRoutedByItsHost_OnlyUnderABaseDomain(string way, bool hasAuth, string domain, string outcome)
     {
-        await using var ways = await StartAsync(hasAuth, o => (o.Proxy.OpenEndpoints, o.Proxy.BaseDomain) = (["orders"], domain));
+        await using var ways = await StartAsync(hasAuth, o => (o.Proxy.OpenEndpoints, o.Proxy.BaseDomains) = (["orders"], [domain]));
         const string Request = "GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n";
 
         Assert.Equal(outcome, await ways.AskAsync(way, "orders", Request));
         Assert.Equal("200", await ways.AskAsync(way, "orders", Request + "x-pico-endpoint: orders\r\n"));
-        Assert.Equal(hasAuth ? "200" : outcome, await ways.AskAsync(way, "orders", Request + AnyToken));
+        Assert.Equal(domain == "" ? Missing : "200", await ways.AskAsync(way, "orders", Request + AnyToken));
         Assert.Equal(outcome, await ways.AskAsync(way, "orders", Request + "Authorization: Basic YW5uOnNlY3JldA==\r\n"));
     }
 
     [Theory(Timeout = 120_000)]
     [InlineData("Host", "pico.example.com", true)]
+    [InlineData("Host", "hooks.example.org", true)]
     [InlineData("Host", "db.example.com", true)]
     [InlineData("Host", "hooks.example.com", false)]
     [InlineData("x-pico-endpoint", "db", true)]
     [InlineData("x-pico-endpoint", "hooks", false)]
     public async Task Forward_ReachesOnlyTheEndpointThatItsGatewayNames(string header, string value, bool reaches)
     {
-        await using var server = await TestServer.StartAsync();
+        await using var server = await TestServer.StartAsync(o => o.OwnHosts = ["pico.example.com"]);
         await using var agent = await server.ServeTcpAsync("db");
         Assert.Null(await agent.RegisterAsync("hooks", EndpointProtocol.Http));
         await using var forwarder = await TestAgent.ConnectAsync(
@@ -118,21 +124,65 @@ public sealed class PublishedHostTests
 
         Assert.Equal(reaches, failure is null);
         Assert.Equal(!reaches, failure is StreamException && failure.Message.Contains("names an endpoint reaches no other", StringComparison.Ordinal));
+        Assert.Equal(value == "hooks.example.com", failure?.Message.Contains("add hooks.example.com to their --own-hosts", StringComparison.Ordinal) == true);
         using var problems = await server.AdminAsync("/status?scope=cluster");
         Assert.Equal(!reaches, (await problems.Content.ReadAsStringAsync(PortClients.Stop)).Contains("access_refused", StringComparison.Ordinal));
     }
 
-    [Theory]
-    [InlineData("pico-proxy.pico", false)]
-    [InlineData("pico-proxy.pico.svc:8000", false)]
-    [InlineData("pico-proxy.pico.svc.cluster.local.:8000", false)]
-    [InlineData("pico-proxy.example.com", true)]
-    public void ChartsOwnService_NamesNoEndpoint(string host, bool namesOne)
+    // git, Java and browsers send their proxy login only after a 407.
+    [Fact(Timeout = 120_000)]
+    public async Task ProxyRequest_ForAnotherNetwork_IsAskedForALogin_EvenIfAllEndpointsAreOpen()
     {
-        var resolver = new EndpointResolver("", ChartServices.Of(["10.0.0.1", "pico-gossip.pico.svc.cluster.local:8002"]).Hosts);
-        EndpointName name = default;
+        await using var ways = await StartAsync(hasAuth: true, o => o.Proxy.OpenEndpoints = ["*"]);
 
-        Assert.Equal(namesOne, resolver.TryTakeNamingHost(host.AsSpan(), ref name));
+        Assert.Equal("407 unauthorized", await ways.AskAsync(Fresh, "orders", "GET http://orders.corp/ HTTP/1.1\r\nHost: orders.corp\r\n"));
+        Assert.Empty(ways.Seen);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [MemberData(nameof(Ways))]
+    public async Task Host_WithABucketBeforeAnEndpoint_ReachesNeither(string way)
+    {
+        await using var ways = await StartAsync(hasAuth: false, o => o.Proxy.BaseDomains = []);
+
+        foreach (var host in (string[])["orders.storage.example.com", "orders.storage.localhost"])
+            Assert.Equal(Missing, await ways.AskAsync(way, "orders", $"PUT /key HTTP/1.1\r\nHost: {host}\r\nContent-Length: 0\r\n"));
+        Assert.Empty(ways.Seen);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("Orders.shop.example:8443", null, false, 400, "the endpoint 'orders', add shop.example to the server's --proxy.base-domain", true)]
+    [InlineData("orders.shop.example", null, true, 400, "add shop.example to the server's --proxy.base-domain", true)]
+    [InlineData("scanner.shop.example", null, false, 400, "add shop.example to the server's --proxy.base-domain", false)]
+    [InlineData("pico.example.com:8000", "orders", false, 403, "add pico.example.com to their --own-hosts", true)]
+    [InlineData("pico.example.com", "orders", true, 401, "add pico.example.com to their --own-hosts", true)]
+    public async Task Refusal_ForItsHost_NamesTheOption_AlsoInLogAndStatus(
+        string host, string? endpoint, bool hasAuth, int status, string advice, bool isReported)
+    {
+        var log = new RecordingLogger();
+        await using var server = await TestServer.StartAsync(
+            o => (o.Proxy.Auth.PublicKey, o.Proxy.OpenEndpoints) = hasAuth ? (TokenMint.Es256Key, ["orders"]) : ("", o.Proxy.OpenEndpoints), log);
+        await using var agent = await TestAgent.ConnectAsync(server);
+        Assert.Null(await agent.RegisterAsync("orders", EndpointProtocol.Http));
+        using var http = new HttpClient { DefaultRequestHeaders = { Host = host } };
+        if (endpoint is not null)
+            http.DefaultRequestHeaders.Add("x-pico-endpoint", endpoint);
+
+        foreach (var version in (Version[])[HttpVersion.Version11, HttpVersion.Version20])
+        {
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{server.Server.ProxyAddress}/")
+            {
+                Version = version,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
+            using var response = await http.SendAsync(request, PortClients.Stop);
+            Assert.Equal(status, (int)response.StatusCode);
+            Assert.Contains(advice, await response.Content.ReadAsStringAsync(PortClients.Stop), StringComparison.Ordinal);
+        }
+
+        var shown = await CommandLine.RunAsync("status", "--server", $"http://{server.Server.AdminAddress}");
+        Assert.Equal(isReported, Regex.Replace(shown.Out, @"\s+", " ").Contains(advice, StringComparison.Ordinal));
+        Assert.Equal(isReported, log.ToString().Contains(advice, StringComparison.Ordinal));
     }
 
     private static string Get(string host, string endpoint = "orders") => $"GET / HTTP/1.1\r\nHost: {host}\r\nx-pico-endpoint: {endpoint}\r\n";

@@ -214,7 +214,7 @@ public sealed class ServiceAccountClientTests : IAsyncDisposable
         List<string> answers = [];
         foreach (var audience in new[] { "", Audience })
         {
-            await StartAsync(configure: o => (o.Proxy.ClientAudience, o.Proxy.BaseDomain) = (audience, "test"));
+            await StartAsync(configure: o => o.Proxy.ClientAudience = audience);
             await AddCustomerAsync("open", $"http://{wiki.Address}", "jobs/*", "{name: net, public: true}");
             await AddCustomerAsync("guarded", $"http://{wiki.Address}", "jobs/*", "{name: net, public: true, access: {token: true}}");
             await AddCustomerAsync("private", $"http://{wiki.Address}", "jobs/*");

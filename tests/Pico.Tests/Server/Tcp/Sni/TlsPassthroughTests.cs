@@ -170,7 +170,7 @@ public sealed class TlsPassthroughTests
     private static Task<TestServer> StartAsync(string baseDomain = "", TimeSpan? headTimeout = null) => TestServer.StartAsync(o =>
     {
         o.Proxy.TlsPassthroughBindAddress = "127.0.0.1:0";
-        o.Proxy.BaseDomain = baseDomain;
+        o.Proxy.BaseDomains = [baseDomain];
         o.Proxy.RequestHeadTimeout = headTimeout ?? o.Proxy.RequestHeadTimeout;
     });
 
