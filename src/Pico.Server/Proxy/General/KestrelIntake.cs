@@ -39,7 +39,7 @@ internal static class KestrelIntake
                 request.Refuse(ProxyError.BadRequest);
 
             while (request.Error == ProxyError.None && !gate.TryDecide(head, request, isObserved: watch is not null))
-                request.Token = await gate.Access.VerifyAsync(request.Credential, context.RequestAborted);
+                await gate.VerifyAsync(request, context.RequestAborted);
             if (request is { Error: ProxyError.None, IsOverHere: false })
                 PrepareHead(context, copy, request, watch);
         }

@@ -8,7 +8,7 @@ internal enum IntakeStep : byte
     /// <summary>Its head is not there completely.</summary>
     More,
 
-    /// <summary>The caller must verify <see cref="AdmittedRequest.Credential"/> and set <see cref="AdmittedRequest.Token"/>. Nothing was consumed.</summary>
+    /// <summary>The caller must await <see cref="RequestGate.VerifyAsync"/>. The head is then taken again.</summary>
     Verify,
 
     /// <summary>Send it to its endpoint.</summary>

@@ -30,6 +30,12 @@ internal class AdmittedRequest(ClientContext context, ForwardedHop hop)
     /// <summary>The credential that is to be verified.</summary>
     public string Credential { get; set; } = "";
 
+    /// <summary>The values of <c>Authorization</c> that are to be verified instead, if the request needs no token.</summary>
+    public List<byte[]>? UnneededCredentials { get; set; }
+
+    /// <summary>True if one of those is a token of Pico's; null until they are verified.</summary>
+    public bool? HasUnneededToken { get; set; }
+
     /// <summary>The decision. Its policy holds for the whole request.</summary>
     public AdmissionVerdict Verdict { get; set; } = new(ProxyError.None, EndpointPolicy.None, null, null);
 
@@ -79,6 +85,7 @@ internal class AdmittedRequest(ClientContext context, ForwardedHop hop)
     public void Reset()
     {
         Token = default;
+        HasUnneededToken = null;
         Note = default;
         Verdict = new(ProxyError.None, Policy, null, null);
     }

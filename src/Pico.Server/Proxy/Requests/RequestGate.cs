@@ -28,8 +28,8 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
     public ClientAccess Access => access;
 
     /// <summary>
-    /// Admits or refuses <paramref name="request"/>. False if the caller must first verify its <see cref="AdmittedRequest.Credential"/>, set its
-    /// <see cref="AdmittedRequest.Token"/>, and call again: the endpoint and its rule can change while keys are fetched.
+    /// Admits or refuses <paramref name="request"/>. False if the caller must await <see cref="VerifyAsync"/>, and call again:
+    /// the endpoint and its rule can change while keys are fetched.
     /// </summary>
     /// <param name="head">The request's head, with a valid target.</param>
     /// <param name="request">Has the client, and gets the result.</param>
@@ -53,9 +53,25 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
             request.Refuse(ProxyError.BodyTooLarge);
         else if (head.Expectation == Expectation.Unsupported && !head.IsOverHere())
             request.Refuse(ProxyError.BadRequest, ProblemCase.UnsupportedExpectation);
-        else
+        else if (TryHideUnneededToken(head, request))
             Prepare(head, request, hops); // 5
+        else
+            return false;
         return true;
+    }
+
+    /// <summary>Verifies the credential that <see cref="TryDecide"/> could not judge. <paramref name="cancellationToken"/> ends a wait for keys.</summary>
+    public async ValueTask VerifyAsync(AdmittedRequest request, CancellationToken cancellationToken)
+    {
+        if (request.UnneededCredentials is { } values)
+        {
+            request.UnneededCredentials = null;
+            request.HasUnneededToken = await access.OwnTokens.VerifyAsync(values);
+        }
+        else
+        {
+            request.Token = await access.VerifyAsync(request.Credential, cancellationToken);
+        }
     }
 
     /// <summary>Decides for a client that asks for a TCP stream to <paramref name="endpointId"/>.</summary>
@@ -171,6 +187,20 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         if (!isEvaluated)
             request.Credential = Encoding.Latin1.GetString(credential.Value);
         return isEvaluated;
+    }
+
+    /// <summary>Keeps Pico's token from a service that needs none. False if it is to be verified first.</summary>
+    private bool TryHideUnneededToken(RequestHead head, AdmittedRequest request)
+    {
+        // After a proxy login, or beside x-pico-authorization, the client means Authorization for the service.
+        var isUnjudged = access.IsEnabled && !request.Token.IsJudged;
+        if (!isUnjudged || !head.Has(KnownHeader.Authorization) || head.Has(KnownHeader.PicoAuthorization))
+            return true;
+        var hasToken = request.HasUnneededToken ?? access.OwnTokens.Find(head);
+        request.HidesAuthorization = hasToken == true;
+        if (hasToken is null)
+            request.UnneededCredentials = OwnTokens.CopyValues(head);
+        return hasToken is not null;
     }
 
     private void ReportRefusal(RequestHead head, AdmittedRequest request, in AdmissionFacts facts, bool isObserved)

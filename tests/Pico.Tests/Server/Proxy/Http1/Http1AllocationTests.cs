@@ -45,6 +45,20 @@ public sealed class Http1AllocationTests(ITestOutputHelper output)
         return AssertNothingAllocated(request, Ok, options, hidden: authorization.Length, added: Private.Length);
     }
 
+    [Theory]
+    [InlineData("ES256", false, true)]
+    [InlineData("ES256", true, true)]
+    [InlineData("HS256", false, false)]
+    public Task Get_AtAnOpenEndpoint_WithPicosTokenOrAForeignOne_AllocatesNothing(string algorithm, bool isPassword, bool isHidden)
+    {
+        var options = new ProxyOptions { Auth = { PublicKey = TokenMint.Es256Key }, OpenEndpoints = ["orders"] };
+        var token = TokenMint.Create(algorithm, PacedClock.Shared.GetUtcNow());
+        var value = isPassword ? $"Basic {Convert.ToBase64String(Fixtures.Proxy.Bytes.Of($"ann:{token}"))}" : $"Bearer {token}";
+        var authorization = $"Authorization: {value}\r\n";
+        var request = Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.test\r\n{authorization}\r\n");
+        return AssertNothingAllocated(request, Ok, options, hidden: isHidden ? authorization.Length : 0);
+    }
+
     [Fact]
     public Task Header_AtAHostThatNamesNoEndpoint_AllocatesNothing() => AssertNothingAllocated(
         Fixtures.Proxy.Bytes.Of($"GET / HTTP/1.1\r\nHost: orders.corp\r\n{Header}\r\n"), Ok,
