@@ -4,7 +4,7 @@ using Pico.Server.Upstreams.Pooling;
 namespace Pico.Server.Proxy;
 
 /// <summary>
-/// Holds back the body of a request with <c>Expect: 100-continue</c> until the service has answered, also if the client does not wait.
+/// Holds back the body of a request with <c>Expect: 100-continue</c> until the service has answered, also if the client stops waiting.
 /// Some services, such as Netty, take what follows a refusal for the next request. One instance serves one try. Any thread.
 /// </summary>
 /// <param name="time">The clock.</param>

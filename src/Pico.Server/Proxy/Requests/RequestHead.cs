@@ -130,6 +130,16 @@ internal sealed class RequestHead(HeaderList fields)
             ExpectsContinue = isBodyUnread && IsHttp11 && Expectation == Expectation.Continue,
         };
 
+    /// <summary>
+    /// Withdraws <c>Expect: 100-continue</c>, because the body has begun to arrive. Its client does not wait, so neither should the body.
+    /// The service then gets an ordinary request, whose body it must read or cut off.
+    /// </summary>
+    public void DropExpectation()
+    {
+        if (Expectation == Expectation.Continue && Framing.Kind != BodyKind.None)
+            Expectation = Expectation.None;
+    }
+
     /// <summary>True for a CORS preflight: a browser's question, which has neither credentials nor content.</summary>
     public bool IsPreflight()
     {

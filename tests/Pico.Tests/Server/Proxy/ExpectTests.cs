@@ -6,12 +6,33 @@ using TestService = Pico.Tests.Fixtures.Server.TestService;
 
 namespace Pico.Tests.Server.Proxy;
 
-/// <summary>Requests with <c>Expect</c>, on both HTTP/1.1 paths. The clients do not wait for 100 (Continue).</summary>
+/// <summary>Requests with <c>Expect</c>, on both HTTP/1.1 paths. The clients send their bodies without having got 100 (Continue).</summary>
 public sealed class ExpectTests
 {
-    private static readonly string Upload = Head("PUT /a", "Expect: 100-continue", "Content-Length: 5") + "hello";
+    private static readonly string Upload = Head("PUT /a", "Expect: 100-continue", "Content-Length: 5");
 
     public static TheoryData<string> Ways => [Lean, HandedOver];
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(Lean, "Content-Length: 5", "hello")]
+    [InlineData(Lean, "Transfer-Encoding: chunked", "5\r\nhello\r\n0\r\n\r\n")]
+    [InlineData(HandedOver, "Content-Length: 5", "hello")]
+    [InlineData(HandedOver, "Transfer-Encoding: chunked", "5\r\nhello\r\n0\r\n\r\n")]
+    public async Task Body_ThatComesWithItsHead_IsSentWithoutExpect_AndItsStreamIsUsedAgain(string way, string framing, string body)
+    {
+        await using var scene = await StartAsync(way);
+        var agent = await scene.AddAgentAsync();
+        var (client, _) = await scene.ConnectAsync();
+
+        await client.SendAsync(Head("PUT /a", "Expect: 100-continue", framing) + body);
+
+        var (stream, head) = await TakeRequestAsync(agent);
+        Assert.DoesNotContain("Expect", head, StringComparison.OrdinalIgnoreCase);
+        Assert.Equal(body, await ReadAsync(stream, body.Length));
+        await WriteAsync(stream, Ok);
+        await client.SendAsync(Head("POST /next", "Content-Length: 0"));
+        Assert.StartsWith("POST /next ", await TestService.ReadHeadAsync(stream), StringComparison.Ordinal);
+    }
 
     [Theory(Timeout = 120_000)]
     [MemberData(nameof(Ways))]
@@ -21,8 +42,9 @@ public sealed class ExpectTests
         var agent = await scene.AddAgentAsync();
         var (client, _) = await scene.ConnectAsync();
         var embedded = Head("GET /admin", "X-Forwarded-For: 10.0.0.1");
-        await client.SendAsync(Head("PUT /a", "Expect: 100-continue", $"Content-Length: {embedded.Length}") + embedded);
+        await client.SendAsync(Head("PUT /a", "Expect: 100-continue", $"Content-Length: {embedded.Length}"));
         var (stream, head) = await TakeRequestAsync(agent);
+        await client.SendAsync(embedded);
 
         await WriteAsync(stream, "HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n");
 
@@ -41,6 +63,7 @@ public sealed class ExpectTests
         var (client, _) = await scene.ConnectAsync();
         await client.SendAsync(Upload);
         var (stream, head) = await TakeRequestAsync(agent);
+        await client.SendAsync("hello");
 
         await WriteAsync(stream, "HTTP/1.1 100 Continue\r\n\r\n");
 
@@ -63,6 +86,7 @@ public sealed class ExpectTests
         var (client, _) = await scene.ConnectAsync();
         await client.SendAsync(Upload);
         var (stream, _) = await TakeRequestAsync(agent);
+        await client.SendAsync("hello");
 
         await WriteAsync(stream, answersFirst ? "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n" : "");
         Assert.Equal("hello", await ReadAsync(stream, 5));
@@ -82,6 +106,7 @@ public sealed class ExpectTests
         var (client, _) = await scene.ConnectAsync();
         await client.SendAsync(Upload);
         var (stream, head) = await TakeRequestAsync(agent);
+        await client.SendAsync("hello");
         await WriteAsync(stream, "HTTP/1.1 202 Accepted\r\nContent-Length: 2\r\n\r\n");
         await Eventually.TrueAsync(() => stream.Granted.Received == $"{head}\r\n\r\nhello".Length);
 
