@@ -49,16 +49,20 @@ internal static class ForwardedClient
 
     /// <summary>
     /// Adds the clients in one header's <paramref name="list"/> to <paramref name="origin"/>, except for trusted <paramref name="proxies"/>.
-    /// An item that is no address, such as <c>unknown</c>, names nobody. <paramref name="isForwarded"/>: the list has the syntax of RFC 7239.
+    /// An item that is no address, such as <c>unknown</c>, names nobody. Neither does a private address from a public sender, such as an office's proxy.
+    /// <paramref name="isForwarded"/>: the list has the syntax of RFC 7239.
     /// </summary>
     public static ClientOrigin AddNamed(ClientOrigin origin, ReadOnlySpan<byte> list, bool isForwarded, TrustedNetworks? proxies)
     {
         if (proxies is not null && IsOnTheInternet(origin.Address, proxies))
             return origin;
+        var isSenderPublic = origin.Address is { } sender && !LocalNetworks.IsPrivate(sender);
         foreach (var range in list.Split((byte)','))
         {
             var item = HttpChars.Trim(list[range]);
             if (item.IsEmpty || !TryParse(isForwarded ? For(item) : item, out var address))
+                continue;
+            if (isSenderPublic && LocalNetworks.IsPrivate(address))
                 continue;
             var known = origin.Named ?? [];
             if (address.Equals(origin.Address) || known.Contains(address) || proxies?.Contains(address) == true)

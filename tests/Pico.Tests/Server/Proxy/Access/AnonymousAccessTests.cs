@@ -39,6 +39,7 @@ public sealed class AnonymousAccessTests
         { "::ffff:203.0.113.7", "", false },
         { "2001:db8::7", "", false },
         { "203.0.113.7", "10.1.2.3", false },
+        { "192.0.2.9", "10.1.2.3, 203.0.113.7", false },
         { "10.0.0.9", "10.1.2.3", true },
         { "10.0.0.9", "192.0.2.9", true },
         { "10.0.0.9", "unknown", true },
@@ -121,6 +122,18 @@ public sealed class AnonymousAccessTests
     [Fact]
     public void Office_ThatATrustedBalancerNames_IsNotJudgedByItsInnerAddresses() =>
         Assert.Equal(new(IPAddress.Parse("203.0.113.7")), OriginOf(Trusted, "192.168.1.20, 203.0.113.7"));
+
+    [Theory]
+    [InlineData("203.0.113.7", "192.168.1.20, fd00::1, 127.0.0.1", true)]
+    [InlineData("203.0.113.7", "192.168.1.20, 198.51.100.9", false)]
+    [InlineData("198.51.100.9", "192.168.1.20, 203.0.113.7", false)]
+    [InlineData("10.0.0.9", "192.168.1.20", false)]
+    public void Allowlist_SkipsPrivateAddresses_OnlyIfAPublicSenderNamesThem(string peer, string named, bool isAdmitted)
+    {
+        Assert.True(AccessRule.TryParse("203.0.113.7+10.0.0.9", out var rule));
+
+        Assert.Equal(isAdmitted, OriginOf(peer, named).Passes(rule, static (allowed, address) => allowed.Admits(address)));
+    }
 
     private static ClientOrigin OriginOf(string peer, string named)
     {
