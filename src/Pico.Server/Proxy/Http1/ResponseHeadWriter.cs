@@ -30,7 +30,7 @@ internal static class ResponseHeadWriter
         {
             var passes = Passes(field, response, head, fields, ref hasLength);
             if (isPrivate && passes && field.Known == KnownHeader.Other)
-                passes = PassesIfPrivate(field.Name(head), field.Value(head), ref hasCacheControl);
+                passes = PassesIfPrivate(field.Name(head), ref hasCacheControl);
             var rewritten = passes ? rewrite?.FindResponseField(field.Name(head), field.Value(head)) : null;
             if (passes && rewritten is null && field.Start != lastVary)
             {
@@ -110,11 +110,11 @@ internal static class ResponseHeadWriter
         output.Write("\r\n"u8);
     }
 
-    private static bool PassesIfPrivate(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, ref bool hasCacheControl)
+    private static bool PassesIfPrivate(ReadOnlySpan<byte> name, ref bool hasCacheControl)
     {
         var isCacheControl = PrivateCaching.IsCacheControl(name);
         hasCacheControl |= isCacheControl;
-        return !isCacheControl && !PrivateCaching.Overrides(name, value);
+        return !isCacheControl && !PrivateCaching.Overrides(name);
     }
 
     private static void WritePrivate(IBufferWriter<byte> output, in ResponseHead response, ReadOnlySpan<byte> head, ReadOnlySpan<HeaderField> fields)

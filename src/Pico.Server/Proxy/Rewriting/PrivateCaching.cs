@@ -16,15 +16,15 @@ internal static class PrivateCaching
     public static bool IsCacheControl(ReadOnlySpan<byte> name) => Ascii.EqualsIgnoreCase(name, "Cache-Control"u8);
 
     /// <summary>True for a field that only shared caches read, and that they prefer to <c>Cache-Control</c>, such as that of RFC 9213.</summary>
-    public static bool Overrides(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    /// <remarks>Its value does not matter: Varnish ignores <c>Cache-Control</c> beside any <c>Surrogate-Control</c>.</remarks>
+    public static bool Overrides(ReadOnlySpan<byte> name)
     {
-        var targeted = "CDN-Cache-Control"u8;
-        if (name.Length < "X-Accel-Expires"u8.Length)
-            return false;
-        if (Ascii.EqualsIgnoreCase(name, "Surrogate-Control"u8))
-            return value.IndexOf("max-age"u8) >= 0;
-        return Ascii.EqualsIgnoreCase(name, "X-Accel-Expires"u8)
-            || (name.Length >= targeted.Length && Ascii.EqualsIgnoreCase(name[^targeted.Length..], targeted));
+        var targeted = "-Cache-Control"u8;
+        if (name.Length > targeted.Length && Ascii.EqualsIgnoreCase(name[^targeted.Length..], targeted))
+            return true;
+        return Ascii.EqualsIgnoreCase(name, "Surrogate-Control"u8)
+            || Ascii.EqualsIgnoreCase(name, "Edge-Control"u8)
+            || Ascii.EqualsIgnoreCase(name, "X-Accel-Expires"u8);
     }
 
     /// <summary>False if a response with this <paramref name="status"/> gets the field only if the service has sent it.</summary>
@@ -50,7 +50,7 @@ internal static class PrivateCaching
     public static void ApplyTo(HttpResponse response)
     {
         var headers = response.Headers;
-        var overriding = headers.Where(static field => Overrides(Encoding.Latin1.GetBytes(field.Key), Encoding.Latin1.GetBytes(field.Value.ToString())));
+        var overriding = headers.Where(static field => Overrides(Encoding.Latin1.GetBytes(field.Key)));
         foreach (var (name, _) in overriding.ToArray())
             headers.Remove(name);
         if (headers.CacheControl.Count == 0 && !MayAddLine(response.StatusCode))

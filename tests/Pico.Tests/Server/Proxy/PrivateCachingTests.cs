@@ -14,6 +14,8 @@ public sealed class PrivateCachingTests
         (200, "cache-control: S-MAXAGE=60|Cache-Control: no-cache=\"a, public\",immutable", "Cache-Control: private, no-cache=\"a, public\", immutable"),
         (200, "Cache-Control: private=\"Set-Cookie\", max-age=5", "Cache-Control: private, max-age=5"),
         (200, "X-Accel-Expires: 60|CDN-Cache-Control: max-age=60|Surrogate-Control: max-age=60", "Cache-Control: private"),
+        (200, "Surrogate-Control: content=\"ESI/1.0\"|Edge-Control: cache-maxage=1h|Akamai-Cache-Control: max-age=60", "Cache-Control: private"),
+        (200, "surrogate-control: MAX-AGE=60|X-LiteSpeed-Cache-Control: public", "Cache-Control: private"),
         (404, "Cache-Control: no-store", "Cache-Control: private, no-store"),
         (304, "", ""),
         (304, "Cache-Control: public, max-age=1", "Cache-Control: private, max-age=1"),
