@@ -17,7 +17,8 @@ internal static class CheckAgentVerb
             Details =
                 "Accepts the agent's options, and checks the server's name, TCP, the proxy, TLS, WebSocket, the credential, each endpoint's permission and "
                 + "each service. It changes nothing and receives no traffic, so it can run alongside a running agent. It first lists the files and "
-                + "health checks that --config specifies and, in a terminal, prompts before using any not already in effect. It exits with 1 if a step fails, "
+                + "health checks that --config specifies and, in a terminal, prompts before using any not already in effect. Without a terminal, it "
+                + "uses no new file unless a flag names it. It exits with 1 if a step fails, "
                 + "or if a running agent's configuration has changed since it started.",
             Examples =
             [

@@ -14,11 +14,15 @@ namespace Pico.AgentCommands.Checking;
 /// </summary>
 internal static class CheckConsent
 {
-    private const string Unasked =
+    private const string FilesRefused =
+        "this file is not in effect, and there is no terminal to prompt on, so the check does not use the files listed above. "
+        + "To allow them, run the check in a terminal, or pass each one as a flag, such as --token-file FILE";
+
+    private const string RequestsUnasked =
         "this file is not in effect, and there is no terminal to prompt on, so the check proceeds with the actions listed above. "
         + "If you have not reviewed the file, use this instead: pico-agent install FILE --if-wider refuse";
 
-    /// <summary>Lists the files and health requests that the check would use, and asks if needed. Returns false if the administrator declines.</summary>
+    /// <summary>Lists the files and health requests that the check would use, and asks if needed. Returns false if consent is lacking.</summary>
     /// <param name="config">The file that is to be checked.</param>
     /// <param name="context">The command's context.</param>
     /// <param name="findInstalled">Returns the installed agents.</param>
@@ -42,7 +46,10 @@ internal static class CheckConsent
         var sendsNewRequest = asked.Select(RequestOf).Except(installed.SelectMany(other => AllEndpoints.Of(other.Settings)).Select(RequestOf)).Any();
         if (!(usesNewFile || sendsNewRequest) || await IsRunningAsync(settings, context))
             return true;
-        return await Question.AskAsync(context, "This file is not in effect. Allow the check to perform the actions above?", Unasked) ?? true;
+
+        // A file's content would leave this machine. A health request and its response do not, so scripts may send one.
+        const string Prompt = "This file is not in effect. Allow the check to perform the actions above?";
+        return await Question.AskAsync(context, Prompt, usesNewFile ? FilesRefused : RequestsUnasked) ?? !usesNewFile;
 
         // Values from flags or environment variables need no consent, because the administrator chose them.
         bool IsFromFile(string option) =>

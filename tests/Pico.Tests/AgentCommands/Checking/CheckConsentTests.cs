@@ -41,7 +41,9 @@ public sealed class CheckConsentTests
             ["check", "--config", path, .. flag.Split(' ', StringSplitOptions.RemoveEmptyEntries)],
             new Dictionary<string, string>(), output, error, PacedClock.Shared);
 
-        Assert.Equal((0, asks), (exitCode, $"{error}".Contains("no terminal to prompt on", StringComparison.Ordinal)));
+        var isRefused = asks && !line.StartsWith("GET ", StringComparison.Ordinal);
+        Assert.Equal((isRefused ? 1 : 0, asks), (exitCode, $"{error}".Contains("no terminal to prompt on", StringComparison.Ordinal)));
+        Assert.Equal(isRefused, $"{error}".Contains("pass each one as a flag", StringComparison.Ordinal));
         Assert.Equal(line.Length == 0, $"{output}".Length == 0);
         Assert.Contains(line, $"{output}", StringComparison.Ordinal);
     }
