@@ -11,11 +11,11 @@ namespace Pico.Agent.ClientPorts;
 /// <summary>A <see cref="ForwardedPort"/> that listens from its construction on, or throws <see cref="SocketException"/>.</summary>
 /// <param name="port">The port.</param>
 /// <param name="time">The clock.</param>
-/// <param name="logger">Gets a warning if only one loopback address could be bound.</param>
+/// <param name="logger">The log.</param>
 internal sealed class ListeningPort(ForwardedPort port, TimeProvider time, ILogger logger) : IDisposable
 {
     /// <summary>One socket, or one for each loopback.</summary>
-    public Socket[] Sockets { get; } = ListeningSocket.Listen(port.Listen, logger);
+    public Socket[] Sockets { get; } = ListeningSocket.Listen(port.Listen);
 
     public IPEndPoint Address => (IPEndPoint)Sockets[0].LocalEndPoint!;
 

@@ -88,7 +88,7 @@ internal sealed partial class PortForwarder : IAsyncDisposable
             if (probeAddress is null)
                 return;
             // A forwarder that was started twice fails here, before it touches the first one's file. Probes are answered only once all ports listen.
-            probeSockets = ListeningSocket.Listen(probeAddress, _logger);
+            probeSockets = ListeningSocket.ListenForStatus(probeAddress, _logger);
             if (options.AllPorts.FirstOrDefault(port => port.IsForAll) is { } forAll)
                 _targets = new TargetPorts(forAll.Listen.Port, options, new ListenerRoom(MemoryPlan.OfProcess, _memory, _sockets), time, _logger);
             _probes = ServePages(probeSockets);

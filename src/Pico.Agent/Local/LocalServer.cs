@@ -44,7 +44,7 @@ internal sealed partial class LocalServer : IDisposable
     /// Throws <see cref="SocketException"/> when the address is taken.
     /// </summary>
     public LocalServer(IPEndPoint address, Func<LocalRequest, CancellationToken, Task<LocalResponse?>> answer, TimeProvider time, ILogger logger)
-        : this(ListeningSocket.Listen(address, logger), answer, time, logger)
+        : this(ListeningSocket.ListenForStatus(address, logger), answer, time, logger)
     {
     }
 

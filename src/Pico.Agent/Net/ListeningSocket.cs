@@ -13,9 +13,10 @@ internal static partial class ListeningSocket
     private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Gives one socket, of both families where <see cref="IPAddress.IPv6Any"/> is asked for, or one for each loopback (<see cref="LocalhostEndPoint"/>). Throws <see cref="SocketException"/>.
+    /// Gives one socket, of both families where <see cref="IPAddress.IPv6Any"/> is asked for, or one for each loopback (<see cref="LocalhostEndPoint"/>).
+    /// Throws <see cref="SocketException"/>, also if only <c>::1</c> is taken: clients of <c>localhost</c> would give their passwords to its owner.
     /// </summary>
-    public static Socket[] Listen(IPEndPoint address, ILogger logger)
+    public static Socket[] Listen(IPEndPoint address)
     {
         var socket = Open(address);
         if (address is not LocalhostEndPoint || !Socket.OSSupportsIPv6)
@@ -25,11 +26,31 @@ internal static partial class ListeningSocket
         {
             return [socket, Open(new IPEndPoint(IPAddress.IPv6Loopback, port))];
         }
+        catch (SocketException e) when (e.SocketErrorCode != SocketError.AddressAlreadyInUse)
+        {
+            return [socket]; // without that address, who tries ::1 first goes on to 127.0.0.1
+        }
         catch (SocketException e)
         {
-            if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
-                LogShared(logger, port);
-            return [socket]; // without that address, who tries ::1 first goes on to 127.0.0.1
+            var advice = $"Clients of localhost would reach the other program. Choose another port, or listen on 127.0.0.1:{port} alone";
+            // The socket stays bound meanwhile, so that the system picks another free port.
+            using (socket)
+                return address.Port == 0 ? Listen(address) : throw new SocketException((int)e.SocketErrorCode, $"{e.Message}. {advice}");
+        }
+    }
+
+    /// <summary>As <see cref="Listen"/>, for probes and metrics. They carry no secret, so another program on <c>::1</c> only causes a warning.</summary>
+    public static Socket[] ListenForStatus(IPEndPoint address, ILogger logger)
+    {
+        try
+        {
+            return Listen(address);
+        }
+        catch (SocketException e) when (address is LocalhostEndPoint && e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            var socket = Open(address);
+            LogShared(logger, address.Port);
+            return [socket];
         }
     }
 

@@ -245,7 +245,7 @@ internal sealed partial class TargetPorts : IDisposable
     {
         try
         {
-            ListeningSocket.Listen(new IPEndPoint(TrialAddress, Port), _logger)[0].Dispose();
+            ListeningSocket.Listen(new IPEndPoint(TrialAddress, Port))[0].Dispose();
             return null;
         }
         catch (SocketException e)

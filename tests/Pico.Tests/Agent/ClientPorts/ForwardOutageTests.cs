@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Pico.Agent.ClientPorts;
+using Pico.Agent.Net;
 using Pico.Core.Addresses;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Server;
@@ -184,13 +185,30 @@ public sealed class ForwardOutageTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Port_ThatAnotherProgramHasOnOneLoopback_IsWarnedOf()
+    public async Task Port_ThatAnotherProgramHasOnOneLoopback_IsRefused_UnlessTheOtherAddressIsNamed()
     {
         using var ours = Reserve(out var port);
         using var theirs = new TcpListener(IPAddress.IPv6Loopback, port);
         theirs.Start();
 
-        await using var forwarder = new PortForwarder(new() { Listen = new LocalhostEndPoint(port), EndpointId = "db" }, _log, PacedClock.Shared);
+        var refusal = Assert.Throws<SocketException>(() => Create(new LocalhostEndPoint(port)));
+
+        Assert.Contains($"cannot listen on [::1]:{port}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"listen on 127.0.0.1:{port} alone", refusal.Message, StringComparison.Ordinal);
+        await using var forwarder = Create(new IPEndPoint(IPAddress.Loopback, port));
+        Assert.Equal(port, forwarder.LocalAddress.Port);
+
+        PortForwarder Create(IPEndPoint address) => new(new() { Listen = address, EndpointId = "db" }, _log, PacedClock.Shared);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task StatusPort_ThatAnotherProgramHasOnOneLoopback_IsWarnedOf()
+    {
+        using var ours = Reserve(out var port);
+        using var theirs = new TcpListener(IPAddress.IPv6Loopback, port);
+        theirs.Start();
+
+        using var socket = Assert.Single(ListeningSocket.ListenForStatus(new LocalhostEndPoint(port), _log));
 
         await _log.WaitForAsync($"Another program is listening on port {port} of ::1", Patience);
     }
