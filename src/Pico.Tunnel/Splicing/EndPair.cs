@@ -98,6 +98,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
     // True while a failed service's data is still being delivered.
     private bool HasLastWords => _readsService && ErrorOf(service) is StreamError.ServiceReset or StreamError.TunnelLost;
 
+    private bool HoldsClosedClientsBytes => HasClientEnded && !_back.IsCompleted && service.Watch is { HasUndelivered: true };
+
     internal ITimer? WatchIdleness()
     {
         if (IdleTimeout <= TimeSpan.Zero)
@@ -219,7 +221,8 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
             HasClientBroken = broken == client;
     }
 
-    private void OnClientBroken() => FailClient(ErrorOf(client));
+    // A closed client that is gone counts as one that has reset, since only that code lets the last hop deliver its bytes.
+    private void OnClientBroken() => FailClient(HasClientEnded && client.Watch?.Cause is not null ? StreamError.ServiceReset : ErrorOf(client));
 
     private void FailClient(StreamError error)
     {
@@ -246,6 +249,7 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         {
             RecordError(StreamError.ServiceReset, client);
             await WaitForLastBytesAsync();
+            await WaitForPausedServiceAsync();
             AbortBoth(StreamError.ServiceReset);
         }
         finally
@@ -264,6 +268,15 @@ public class EndPair(ISpliceEnd client, ISpliceEnd service, TimeProvider time)
         await delivered.WaitAsync(LastBytesTimeout - blocked, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (Bytes.There != written) // the service reads again, so it gets the full time
             await delivered.WaitAsync(blocked, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    // Only the last hop sees that the service has not taken all of a closed client's bytes, so an earlier hop may have given up too soon (rule 6).
+    // A service that writes ends the wait, as it would get a reset from the closed client itself.
+    private async Task WaitForPausedServiceAsync()
+    {
+        var began = time.GetTimestamp();
+        while (HoldsClosedClientsBytes && time.GetElapsedTime(began) < LongestStandstill)
+            await _back.WaitAsync(SocketWatcher.Interval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     // A socket's reset also discards what the kernel has not sent yet.

@@ -43,6 +43,7 @@ public sealed class ClosedClientTests
 
         await PassAsync(minutes: 3);
         await Eventually.TrueAsync(() => ofGone.Error != StreamError.None);
+        Assert.Equal(StreamError.ServiceReset, ofGone.Error); // with any other code, the agent would discard what its service has not taken
         await PassAsync(minutes: 26);
         Assert.Equal(StreamError.None, ofPrinting.Error);
         await PassAsync(minutes: 4);
