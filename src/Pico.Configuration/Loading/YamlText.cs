@@ -1,3 +1,4 @@
+using System.Buffers;
 using Pico.Core;
 using Pico.Core.Files;
 using YamlDotNet.Core;
@@ -16,6 +17,8 @@ public static class YamlText
 
     // Readers recurse, and the scanner's time grows with the square of the depth.
     internal const int MaxDepth = 32;
+
+    private static readonly SearchValues<char> PastedSpaces = SearchValues.Create(PastedText.Spaces);
 
     /// <summary>The first mistake of form; null if there is none. <paramref name="isTyped"/>: a person has saved the text, so U+FFFD in a value was a letter of another encoding.</summary>
     public static (long Line, string Message)? FindMistake(string text, bool isTyped = true)
@@ -121,5 +124,24 @@ public static class YamlText
 
     // At a tab, the library reports where the value before it began.
     private static (long Line, string Message) Explain(string text, long lastRead, long reported, string message) =>
-        InputFile.FindTab(text, lastRead) is { } tab ? (tab, "found a tab; indent with spaces") : (reported, $"invalid YAML: {message.TrimEnd('.')}");
+        InputFile.FindTab(text, lastRead) is { } tab
+            ? (tab, "found a tab; indent with spaces")
+            : FindPastedSpace(text, Math.Min(lastRead, reported - 1), reported) ?? (reported, $"invalid YAML: {message.TrimEnd('.')}");
+
+    // Such a space joins its line to the next, where the library then fails. Inside a value or a comment it is harmless, and not the cause.
+    private static (long Line, string Message)? FindPastedSpace(string text, long firstLine, long lastLine)
+    {
+        var number = 0;
+        foreach (var line in text.AsSpan().EnumerateLines())
+        {
+            var space = line.IndexOfAny(PastedSpaces);
+            if (++number < firstLine || number > lastLine || space < 0)
+                continue;
+            var before = line[..space].TrimEnd(' ');
+            if (before is [] or [.., ':' or '-' or '"' or '\'' or ']' or '}'] && !before.Contains('#'))
+                return (number, PastedText.ExplainSpace($"{line[space]}")!);
+        }
+
+        return null;
+    }
 }

@@ -141,7 +141,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [InlineData("log:\n\u00A0\u00A0level: debug", 2, "pico.yaml:2: a no-break space (U+00A0)")]
     [InlineData("endpoints:\n\u00A0 - id: b\n\u00A0 \u00A0 address: 1", 2, "pico.yaml:2: a no-break space")]
     [InlineData("endpoints:\n  -\u00A0b/1", 2, "pico.yaml:2: a no-break space")]
-    [InlineData("name: a\nconnections:\u00A02\ngrace-period: 1s", 2, "pico.yaml:2: invalid YAML")]
+    [InlineData("name: a\nconnections:\u00A02\ngrace-period: 1s", 2, "pico.yaml:2: a no-break space")]
     [InlineData("name: a\u00A0b # c:\u00A0d\nmax-bandwidth: 10\u00A0Mbit/s", 0, "name: 'a\u00A0b'")]
     [InlineData("name: |-\n  \u00A0a: b", 0, "name: '\u00A0a: b'")]
     [InlineData("```yaml\nname: a\n```", 2, "pico.yaml:1: invalid YAML")]

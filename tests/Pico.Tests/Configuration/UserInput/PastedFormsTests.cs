@@ -1,4 +1,5 @@
 using Pico.Agent.Proxying;
+using Pico.Configuration.Loading;
 using Pico.Core;
 using Pico.Core.Endpoints;
 using Pico.Options.Types;
@@ -9,6 +10,22 @@ namespace Pico.Tests.Configuration.UserInput;
 /// <summary>Values as they come from a web page, a mail or another tool's output.</summary>
 public sealed class PastedFormsTests
 {
+    [Theory]
+    [InlineData("server:\u00A0wss://a.test\nname: home\n", 1)]
+    [InlineData("server: wss://a.test\nname:\u00A0home\nendpoints: [a/1]\n", 2)]
+    [InlineData("server: wss://a.test\nname:\u00A0home\n", 2)]
+    [InlineData("server: wss://a.test\nname: home\n\u00A0\n\nendpoints: [a/1]\n", 3)]
+    [InlineData("name: home\nendpoints:\u00A0\n  - id: a\n", 2)]
+    [InlineData("name: 'home'\u00A0# ours\nendpoints: [a/1]\n", 1)]
+    public void Yaml_ThatANoBreakSpaceBreaks_NamesItAndItsLine(string text, long line) =>
+        Assert.Equal((line, "a no-break space (U+00A0); type plain spaces instead"), YamlText.FindMistake(text));
+
+    [Theory]
+    [InlineData("max-bandwidth: 10\u00A0Mbit/s\nname: a: b\n")]
+    [InlineData("name: home # note:\u00A0ours\nserver: a: b\n")]
+    public void Yaml_WithAnotherMistake_DoesNotBlameAHarmlessSpace(string text) =>
+        Assert.StartsWith("invalid YAML", YamlText.FindMistake(text)?.Message, StringComparison.Ordinal);
+
     [Theory]
     [InlineData("10 Mbits/s")]
     [InlineData("10 Mbits/sec")]
