@@ -1,6 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using Pico.Configuration.Loading;
+using Pico.Core;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -12,12 +14,14 @@ internal static partial class YamlJson
     /// <summary>Writes one document, without markers.</summary>
     public static void Write(TextWriter output, JsonNode document)
     {
-        var emitter = new Emitter(output, EmitterSettings.Default.WithIndentedSequences());
+        using var yaml = new StringWriter { NewLine = output.NewLine };
+        var emitter = new Emitter(yaml, EmitterSettings.Default.WithIndentedSequences());
         emitter.Emit(new StreamStart());
         emitter.Emit(new DocumentStart());
         Write(emitter, document);
         emitter.Emit(new DocumentEnd(isImplicit: true));
         emitter.Emit(new StreamEnd());
+        output.Write(YamlText.EscapeHidden(yaml.ToString())); // the emitter passes characters that reverse text
     }
 
     private static void Write(Emitter emitter, JsonNode? node)
@@ -48,9 +52,9 @@ internal static partial class YamlJson
 
     private static Scalar Text(string text) => new(default, default, text, StyleOf(text), isPlainImplicit: true, isQuotedImplicit: true);
 
-    // The emitter would fold a text of several lines, and a certificate then looks damaged. Only quotes keep a carriage return.
+    // The emitter would fold a text of several lines, and a certificate then looks damaged. Only double quotes have escapes, also for a carriage return.
     private static ScalarStyle StyleOf(string text) =>
-        OtherType().IsMatch(text) || text.Contains('\r', StringComparison.Ordinal) ? ScalarStyle.DoubleQuoted
+        OtherType().IsMatch(text) || PrintableText.OfLines(text) != text ? ScalarStyle.DoubleQuoted
         : text.Contains('\n', StringComparison.Ordinal) ? ScalarStyle.Literal
         : ScalarStyle.Any;
 

@@ -7,14 +7,25 @@ namespace Pico.Core;
 public static class PrintableText
 {
     /// <summary>Substitutes <c>?</c> for characters that move a terminal's cursor, reverse the text direction, or are invisible.</summary>
-    public static string Of(string text)
+    public static string Of(string text) => Replace(text, static _ => "?");
+
+    /// <summary>As <see cref="Of"/>, for a text of several lines. It keeps their breaks.</summary>
+    public static string OfLines(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
+        return Replace(text.Replace("\r\n", "\n", StringComparison.Ordinal), static rune => rune.Value == '\n' ? "\n" : "?");
+    }
+
+    /// <summary>Replaces the characters that <see cref="Of"/> hides, for formats that have escapes.</summary>
+    public static string Replace(string text, Func<Rune, string> substitute)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        ArgumentNullException.ThrowIfNull(substitute);
         if (!text.AsSpan().ContainsAnyExceptInRange(' ', '~'))
             return text;
         var shown = new StringBuilder(text.Length);
         foreach (var rune in text.EnumerateRunes())
-            shown.Append(IsHidden(rune) ? "?" : rune.ToString());
+            shown.Append(IsHidden(rune) ? substitute(rune) : rune.ToString());
         return shown.ToString();
     }
 

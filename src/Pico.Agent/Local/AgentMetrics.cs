@@ -4,6 +4,7 @@ using System.Text.Json;
 using Pico.Agent.Endpoints;
 using Pico.Agent.Serving;
 using Pico.Agent.Tunnels;
+using Pico.Core;
 using Pico.Core.Net;
 using Pico.Tunnel.Protocol;
 
@@ -94,8 +95,8 @@ internal sealed class AgentMetrics
     private static string Labels(IReadOnlyList<string> names, string[] values) =>
         names.Count == 0 ? "" : $"{{{string.Join(",", names.Zip(values, static (name, value) => $"{name}=\"{Escape(value)}\""))}}}";
 
-    private static string Escape(string value) =>
-        value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+    private static string Escape(string value) => PrintableText.OfLines(value)
+        .Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
 
     private static IEnumerable<(string[] Labels, double Value)> One(double value) => [([], value)];
 

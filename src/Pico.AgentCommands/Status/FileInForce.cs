@@ -1,5 +1,6 @@
 using Pico.Agent.Local;
 using Pico.AgentCommands.Installing;
+using Pico.Configuration.Commands;
 using Pico.Configuration.Loading;
 using Pico.Core.Files;
 
@@ -20,7 +21,7 @@ internal static class FileInForce
     }
 
     /// <summary>Returns the instruction for applying <paramref name="file"/> to an installed agent.</summary>
-    public static string HowToApply(InstalledAgent agent, string file) => $"To apply it: {agent.CommandLine($"install {file}")}";
+    public static string HowToApply(InstalledAgent agent, string file) => $"To apply it: {agent.CommandLine($"install {ShellArgument.Quote(file)}")}";
 
     private static string? ReadDigest(string path)
     {

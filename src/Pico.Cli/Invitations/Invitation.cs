@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands;
+using Pico.Core;
 using Pico.Core.Customers;
 using Pico.Tunnel.Protocol;
 
@@ -118,7 +119,7 @@ internal sealed record Invitation(
             .. steps,
             "For instructions, see customers.md in the agent's archive.",
         ];
-        return string.Concat(lines.Select(line => $"# {line}".TrimEnd() + "\n"));
+        return string.Concat(lines.Select(line => $"# {PrintableText.Of(line)}".TrimEnd() + "\n"));
     }
 
     /// <summary>A shell command that writes a new secret to <paramref name="file"/> after <paramref name="before"/>, and prints its hash.</summary>

@@ -34,10 +34,9 @@ internal static class StatusDocument
             return;
         }
 
-        // The emitter writes character by character, and the console flushes each write.
-        using var yaml = new StringWriter();
-        YamlJson.Write(yaml, document);
-        output.Write((isOneOfMany ? "---\n" : "") + yaml);
+        if (isOneOfMany)
+            output.Write("---\n");
+        YamlJson.Write(output, document);
     }
 
     // Each with its endpoint, which the nesting says otherwise.

@@ -59,11 +59,12 @@ internal static class TokenKeyVerb
             context.Out.WriteLine(new JsonObject(files.Select(f => KeyValuePair.Create(f.Kind, (JsonNode?)f.Path)).Prepend(new("algorithm", settings.Algorithm))).ToJsonString());
         foreach (var file in settings.Json ? [] : files)
             context.Out.WriteLine(file.Path);
-        var option = key.IsSecret ? $"auth.secret-files {files[0].Path}" : $"auth.public-key-files {files[1].Path}";
-        context.Error.WriteLine($"Keep {files[0].Path} secret: anyone who has it can create tokens.");
+        var keyFile = ShellArgument.Quote(files[0].Path);
+        var option = key.IsSecret ? $"auth.secret-files {keyFile}" : $"auth.public-key-files {ShellArgument.Quote(files[1].Path)}";
+        context.Error.WriteLine($"Keep {keyFile} secret: anyone who has it can create tokens.");
         context.Error.WriteLine($"Start the servers with --upstream.{option} if the tokens are for agents, or --proxy.{option} if they are for clients.");
         context.Error.WriteLine($"If they are for the status, use --admin.{option} instead. Each port needs a key of its own.");
-        context.Error.WriteLine($"Then create a token with: pico token mint --key {files[0].Path} --endpoints ID --out FILE");
+        context.Error.WriteLine($"Then create a token with: pico token mint --key {keyFile} --endpoints ID --out FILE");
         return ExitCode.Clean;
     }
 }

@@ -38,7 +38,7 @@ internal static class Habits
         [("http" or "tcp") and var protocol, var address] => AgentLine("my-endpoint", protocol, address),
         [("http" or "tcp") and var protocol, var id, var address] => AgentLine(id, protocol, address),
         [var port] when ushort.TryParse(port, out _) => AgentLine("my-endpoint", "http", port),
-        [var file] when IsYamlFile(file) => $"agent --config {file}",
+        [var file] when IsYamlFile(file) => $"agent --config {ShellArgument.Quote(file)}",
         [var endpoint] when endpoint.Contains('/', StringComparison.Ordinal) => $"agent '{endpoint}'",
         _ => null,
     };

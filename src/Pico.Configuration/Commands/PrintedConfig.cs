@@ -1,4 +1,5 @@
 using Pico.Configuration.Loading;
+using Pico.Core;
 using Pico.Options.Definitions;
 
 namespace Pico.Configuration.Commands;
@@ -17,7 +18,7 @@ internal static class PrintedConfig
             var (path, items) = (effective.Name.Split('.'), option.ReadItems(loaded.Value));
             var isUnset = effective.IsDefault && (effective.Value is "" || option.Apply(new T(), items).Count > 0);
             var value = items.Count == 1 ? Quote(effective.Value) : $"[{string.Join(", ", items.Select(option.Definition.Show).Select(Quote))}]";
-            return (path, $"{(isUnset ? "# " : "")}{path[^1]}: {value}  # {(effective.IsDefault ? "default" : effective.Source)}");
+            return (path, $"{(isUnset ? "# " : "")}{path[^1]}: {value}  # {(effective.IsDefault ? "default" : PrintableText.Of(effective.Source))}");
         }
     }
 
@@ -33,15 +34,15 @@ internal static class PrintedConfig
     }
 
     // Control characters need double quotes and escapes. Between single quotes, YAML reads a line break as a space.
-    private static string Quote(string value) =>
-        value.Any(NeedsEscape) ? $"\"{string.Concat(value.Select(Escape))}\"" : $"'{value.Replace("'", "''", StringComparison.Ordinal)}'";
-
-    private static bool NeedsEscape(char c) => char.IsControl(c) || c is '\u2028' or '\u2029';
+    private static string Quote(string value) => PrintableText.Of(value) == value
+        ? $"'{value.Replace("'", "''", StringComparison.Ordinal)}'"
+        : $"\"{YamlText.EscapeHidden(string.Concat(value.Select(Escape)))}\"";
 
     private static string Escape(char c) => c switch
     {
         '\n' => @"\n",
+        '\r' => @"\r",
         '"' or '\\' => $@"\{c}",
-        _ => NeedsEscape(c) ? $@"\u{(int)c:X4}" : $"{c}",
+        _ => $"{c}",
     };
 }

@@ -30,8 +30,8 @@ internal static class UsageReport
         words = [.. words.Select(Secrets.Hide)];
         var word = words is [var first, ..] && !first.StartsWith('-') ? first : null;
         var meant = word is null ? null : names.Contains("agent") && Habits.AgentLine(words) is { } line ? $"{program} {line}" : Spelling.Nearest(word, names);
-        error.WriteLine(
-            word is null ? $"{program}: missing command" : $"{program}: no such command: {word}" + (meant is null ? "" : $"; did you mean {meant}?"));
+        var problem = word is null ? "missing command" : $"no such command: {word}" + (meant is null ? "" : $"; did you mean {meant}?");
+        error.WriteLine($"{program}: {PrintableText.Of(problem)}");
         WritePasted(error, words);
         error.WriteLine($"Available commands: {string.Join(", ", names)}.");
         error.WriteLine($"Run '{program} --help' for usage.");

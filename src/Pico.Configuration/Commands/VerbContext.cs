@@ -1,4 +1,5 @@
 using Pico.Configuration.Loading;
+using Pico.Core;
 
 namespace Pico.Configuration.Commands;
 
@@ -67,6 +68,6 @@ public sealed record VerbContext(
         if (Reporter is { } reporter)
             reporter(message, isFailure);
         else
-            Error.WriteLine($"{Verb}: {message}");
+            Error.WriteLine($"{Verb}: {PrintableText.OfLines(message)}");
     }
 }

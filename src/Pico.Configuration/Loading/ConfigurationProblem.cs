@@ -9,7 +9,7 @@ namespace Pico.Configuration.Loading;
 public sealed record ConfigurationProblem(string Key, string Source, string Message)
 {
     /// <inheritdoc/>
-    public override string ToString() => Source.Length == 0 || Source == Key ? $"{Key}: {Message}" : $"{Key} ({Source}): {Message}";
+    public override string ToString() => PrintableText.Of(Source.Length == 0 || Source == Key ? $"{Key}: {Message}" : $"{Key} ({Source}): {Message}");
 
     /// <summary>A variable that no option has. It may be meant for another program.</summary>
     internal static ConfigurationProblem UnknownVariable(string variable, string? suggestion) =>

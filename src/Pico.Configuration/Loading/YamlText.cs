@@ -68,6 +68,14 @@ public static class YamlText
         return new(AnchorName.Empty, TagName.Empty, string.Join(',', items), ScalarStyle.DoubleQuoted, false, true, list.Start, list.End);
     }
 
+    /// <summary>Escapes the characters that a terminal would obey or hide. Apart from line breaks, they must all be between double quotes.</summary>
+    public static string EscapeHidden(string yaml) => PrintableText.Replace(yaml, static rune => rune switch
+    {
+        { Value: '\n' or '\r' } => rune.ToString(),
+        { IsBmp: true } => $@"\u{rune.Value:X4}",
+        _ => $@"\U{rune.Value:X8}",
+    });
+
     /// <summary>True for what the library throws at mistakes for which it has no message of its own.</summary>
     internal static bool IsUnexplainedMistake(Exception e) =>
         e is InvalidOperationException or ArgumentException or FormatException or OverflowException or EndOfStreamException or IndexOutOfRangeException;

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.Text;
+using Pico.Core;
 using Pico.Server.Node;
 using Pico.Server.Upstreams.Metrics;
 
@@ -73,8 +74,8 @@ internal sealed class SeriesText(bool isOpenMetrics, DateTimeOffset startedAt, S
 
     private static string Seconds(DateTimeOffset moment) => Number(moment.ToUnixTimeMilliseconds() / 1000.0);
 
-    private static string Escape(string text) =>
-        text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", @"\n", StringComparison.Ordinal);
+    private static string Escape(string text) => PrintableText.OfLines(text)
+        .Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", @"\n", StringComparison.Ordinal);
 
     // Prometheus 2 compares this label as text, and the two formats spell a whole number differently.
     private string Bound(double bound) => double.IsInfinity(bound) ? "+Inf" : bound.ToString(isOpenMetrics ? "0.0###" : "0.####", CultureInfo.InvariantCulture);
