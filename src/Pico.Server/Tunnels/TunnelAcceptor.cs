@@ -36,7 +36,7 @@ internal sealed partial class TunnelAcceptor(
     public async Task AcceptAsync(HttpContext context)
     {
         var token = await authenticator.AuthenticateAsync(context); // 1
-        if (token is null || await TunnelUpgrade.TryAcceptAsync(context) is null) // 2
+        if (token is null || await TunnelUpgrade.TryAcceptAsync(context, token) is null) // 2
             return;
         var offer = new TunnelOffer(token, TunnelUpgrade.AddressOf(context))
         {

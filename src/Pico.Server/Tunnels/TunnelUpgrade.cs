@@ -49,7 +49,9 @@ internal static class TunnelUpgrade
         context.Features.Get<ITlsHandshakeFeature>()?.HostName is { Length: > 0 } name ? Normalize(name) : null;
 
     /// <summary>Upgrades the request, and gives what it is upgraded to; null, and answered, if it is no such upgrade.</summary>
-    public static async Task<Stream?> TryAcceptAsync(HttpContext context)
+    /// <param name="context">The request.</param>
+    /// <param name="token">Its verified bearer credential, or <see cref="VerifiedToken.Anonymous"/>.</param>
+    public static async Task<Stream?> TryAcceptAsync(HttpContext context, VerifiedToken token)
     {
         if (!context.WebSockets.IsWebSocketRequest)
         {
@@ -66,10 +68,11 @@ internal static class TunnelUpgrade
         }
 
         // Browsers let any page open a WebSocket to any address, including a port that kubectl forwards. They always send Origin.
-        if (context.Request.Headers.ContainsKey(HeaderNames.Origin))
+        // A page cannot add a bearer credential to that request. A client certificate proves nothing here, since browsers send those.
+        if (token == VerifiedToken.Anonymous && context.Request.Headers.ContainsKey(HeaderNames.Origin))
         {
-            var message = $"Refused a tunnel from {AddressOf(context)}, because its request has an Origin header, as a web page's has. "
-                + "Use the pico CLI, and make sure that no proxy adds that header.";
+            var message = $"Refused a tunnel from {AddressOf(context)}, because it has an Origin header and no verified token, as a web page's has. "
+                + "Remove that header at the gateway, or set upstream.auth for agents, or proxy.auth for forwarders.";
             context.RequestServices.GetRequiredService<AuthGates>().Refusals.Record("Origin", message);
             await Problem.WriteAsync(context, StatusCodes.Status403Forbidden, "forbidden", message);
             return null;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.WebSockets;
+using System.Text;
 using Pico.Server.Proxy.Routing;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
@@ -22,6 +23,35 @@ public sealed class WebPageTests
 
         Assert.Contains("'403'", refusal.Message, StringComparison.Ordinal);
         await using var program = await TestAgent.ConnectAsync(port, path: path);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("/pico/v1/tunnel", "Bearer", true, true)]
+    [InlineData("/pico/v1/forward", "Bearer", true, true)]
+    [InlineData("/pico/v1/tunnel", "Bearer", false, false)]
+    [InlineData("/pico/v1/forward", "Bearer", false, false)]
+    [InlineData("/pico/v1/tunnel", "Basic", true, false)]
+    [InlineData("/pico/v1/forward", "Basic", true, false)]
+    public async Task Tunnel_WithAGatewaysOrigin_IsAdmitted_OnlyWithAVerifiedBearerToken(string path, string scheme, bool hasKey, bool isAdmitted)
+    {
+        var isAgent = path == "/pico/v1/tunnel";
+        await using var server = await TestServer.StartAsync(o => (isAgent ? o.Upstream.Auth : o.Proxy.Auth).Secret = hasKey ? TokenMint.Secret : "");
+        var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow());
+        var credential = scheme == "Basic" ? Convert.ToBase64String(Encoding.ASCII.GetBytes($"ann:{token}")) : token;
+
+        var failure = await Record.ExceptionAsync(async () =>
+        {
+            var port = isAgent ? server.Server.UpstreamAddress : server.Server.ProxyAddress;
+            await using var tunnel = await TestAgent.ConnectAsync(port, path: path, configure: Send);
+        });
+
+        Assert.Equal(isAdmitted ? null : typeof(WebSocketException), failure?.GetType());
+
+        void Send(ClientWebSocketOptions options)
+        {
+            options.SetRequestHeader("Origin", "https://gateway.example");
+            options.SetRequestHeader("Authorization", $"{scheme} {credential}");
+        }
     }
 
     [Theory(Timeout = 120_000)]
