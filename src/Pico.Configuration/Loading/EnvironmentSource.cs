@@ -5,7 +5,8 @@ namespace Pico.Configuration.Loading;
 
 /// <summary>
 /// Options from <c>PICO_…</c> variables. Others use such names too, so an unknown variable is warned of; it is refused only if it is a misspelt option that guards something
-/// (<see cref="OptionDefinition.IsGuard"/>). Nothing is said of <c>PICO_TEST_…</c>, and of the links that Kubernetes and Docker make for services whose name begins with "pico"
+/// (<see cref="OptionDefinition.IsGuard"/>), or an <c>auth</c> option without its port's name.
+/// Nothing is said of <c>PICO_TEST_…</c>, and of the links that Kubernetes and Docker make for services whose name begins with "pico"
 /// (<c>PICO_SERVER_SERVICE_HOST</c>, <c>PICO_PORT_8000_TCP_ADDR</c>, …).
 /// </summary>
 internal static class EnvironmentSource
@@ -30,7 +31,7 @@ internal static class EnvironmentSource
                 values[option.Name] = new RawValue([value], variable);
             else if (IsSetByOthers(variable) || others.Any(o => o.Variable == variable || o.IsGroupOf(variable)))
                 continue;
-            else if (variable.StartsWith(OptionDefinition.VariablePrefix, StringComparison.Ordinal) && MisspeltGuard(variable, known, others) is { } guard)
+            else if (variable.StartsWith(OptionDefinition.VariablePrefix, StringComparison.Ordinal) && FindGuard(variable, known, others) is { } guard)
                 problems.Add(ConfigurationProblem.UnknownKey(variable, "environment", guard));
             else
                 warnings.Add(ConfigurationProblem.UnknownVariable(variable, Suggest(variable, known)));
@@ -39,6 +40,14 @@ internal static class EnvironmentSource
 
     private static Comparer<KeyValuePair<string, string>> ByName { get; } =
         Comparer<KeyValuePair<string, string>>.Create((a, b) => string.CompareOrdinal(a.Key, b.Key));
+
+    private static string? FindGuard(string variable, Dictionary<string, OptionDefinition> known, IEnumerable<OptionDefinition> others)
+    {
+        var name = variable[OptionDefinition.VariablePrefix.Length..];
+        string[] ofPorts = [.. known.Keys.Where(option => option.Split('_', 3) is [_, _, var rest] && rest == name)];
+        var lacksPort = name.StartsWith("AUTH_", StringComparison.Ordinal) && ofPorts.Length > 0;
+        return lacksPort ? string.Join(" or ", ofPorts) : MisspeltGuard(variable, known, others);
+    }
 
     // A misspelt security option could silently leave a port open. A variable that is closer to another verb's option belongs to that verb.
     private static string? MisspeltGuard(string variable, Dictionary<string, OptionDefinition> known, IEnumerable<OptionDefinition> others) =>

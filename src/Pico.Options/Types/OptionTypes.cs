@@ -29,8 +29,10 @@ public static class OptionTypes
         new TextType("address", Address.Allowed + ", or '' to disable", t => t.Length == 0 || BindAddress.TryParse(t, out _));
 
     /// <summary>A network in CIDR notation, or one address.</summary>
-    public static OptionType<string> Network { get; } =
-        new TextType("network", "a network such as 10.0.0.0/8 or fd00::/8, or one address", t => IpNetworks.TryParse(t, out _, out _));
+    /// <remarks>A mistyped one, such as 203.0.113.7/3, would admit or trust strangers, so any doubt refuses it.</remarks>
+    public static OptionType<string> Network(string examples = "10.0.0.0/8 or fd00::/8") => new TextType(
+        "network", $"a network without host bits, such as {examples}, or one address",
+        static text => IpNetworks.TryParse(text, out _, out var doubt) && doubt is null);
 
     /// <summary>A file that exists.</summary>
     public static OptionType<string> ExistingFile { get; } = new FileType();

@@ -42,8 +42,6 @@ internal sealed class TokenGate : IAsyncDisposable
         _customers?.Changed += Review;
         _customers?.Changed += () => _hadCustomers |= _customers.All.Count > 0;
         Revoked.Changed += Review;
-        if (!IsEnabled && !TakesSecrets)
-            Revoked.Changed += () => WarnOfIdleList(prefix);
         _issuers = new IssuerSet(options, issuers ?? [], platform, prefix, time, logger, agents);
         _issuers.Clusters?.AccessChanged += Review;
         _issuers.KeysChanged += Review;
@@ -81,6 +79,10 @@ internal sealed class TokenGate : IAsyncDisposable
     [MemberNotNullWhen(true, nameof(_customers))]
     private bool TakesSecrets => _customers is { IsEnabled: true };
 
+    private bool HasIdleList => Revoked.HasEntries && !VerifiesCredentials;
+
+    private bool VerifiesCredentials => IsEnabled || TakesSecrets || LendsRevokedList;
+
     /// <summary>How often somebody was refused for that reason.</summary>
     public long Refused(TokenFailure failure) => Volatile.Read(ref _refused[(int)failure]);
 
@@ -95,6 +97,14 @@ internal sealed class TokenGate : IAsyncDisposable
     public Task StartAsync(CancellationToken cancellationToken)
     {
         Revoked.Start();
+        if (HasIdleList)
+        {
+            throw new FormatException(
+                $"--{_prefix}.revoked-file has entries, but no effect, because this port does not require tokens. "
+                + $"Set a key, such as --{_prefix}.public-key-files, or remove the entries");
+        }
+
+        Revoked.Changed += WarnOfIdleList;
         _customers?.Start();
         return _issuers.StartAsync(cancellationToken);
     }
@@ -189,10 +199,10 @@ internal sealed class TokenGate : IAsyncDisposable
     /// <summary>The token in the value of an <c>Authorization</c> field; empty if it has none.</summary>
     public static string TokenOf(string? authorization) => Encoding.UTF8.GetString(TokenOf(Encoding.UTF8.GetBytes(authorization ?? "")));
 
-    private void WarnOfIdleList(string prefix)
+    private void WarnOfIdleList()
     {
-        if (!LendsRevokedList)
-            AuthLog.RevokedWithoutKeys(_logger, prefix);
+        if (HasIdleList)
+            AuthLog.RevokedWithoutKeys(_logger, _prefix);
     }
 
     private async ValueTask<TokenResult> VerifySecretAsync(string secret, CancellationToken cancellationToken) => TakesSecrets

@@ -65,7 +65,7 @@ public sealed class RefusalTests
     [InlineData("color: blue\ncolor: red", "color (pico.yaml:2:1): specified more than once")]
     [InlineData("group:\n  inner:\n    count: many", "group.inner.count (pico.yaml:3:12): 'many' is not valid; expected a whole number from 1 to 10")]
     [InlineData("networks: [[10.0.0.0/8]]", "networks (pico.yaml:1:12): a list item is not a plain value; "
-        + "expected a list in which each item is a network such as 10.0.0.0/8 or fd00::/8, or one address")]
+        + "expected a list in which each item is a network without host bits, such as 10.0.0.0/8 or fd00::/8, or one address")]
     public void File_WithAMistake_IsRefusedWithLineAndColumn(string yaml, string expected) => Assert.Equal([expected], SampleOptions.Problems(yaml: yaml));
 
     [Theory]

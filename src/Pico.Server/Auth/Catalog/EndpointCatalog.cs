@@ -91,6 +91,9 @@ internal sealed class EndpointCatalog : IDisposable
     /// <summary>True if this server has not been able to list the workload clusters, and no customer has <paramref name="endpointId"/>.</summary>
     public bool MayBeUnlistedItem(string endpointId) => _clusters.AwaitsList && !Find(endpointId).IsReserved;
 
+    /// <summary>True if the entry for <paramref name="endpointId"/> has <c>from</c>, and no controller makes a network policy of it.</summary>
+    public bool HasUnenforcedFrom(string endpointId) => _customers.IsOfFile && Find(endpointId).Entry is { HasFrom: true };
+
     /// <summary>Unsubscribes from the PicoEndpoints, which can outlive the server.</summary>
     public void Dispose()
     {

@@ -60,6 +60,9 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     /// <summary>True if a customers file or source is configured.</summary>
     public bool IsEnabled => _file is not null || _source is not null;
 
+    /// <summary>True if the customers come from a file, which no controller reads.</summary>
+    public bool IsOfFile => _file is not null;
+
     /// <summary>Completes when the records have been read for the first time; never, unless <see cref="IsEnabled"/>.</summary>
     public Task Known => _known.Task;
 
@@ -219,11 +222,7 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
             LogAdmitsNobody(_logger, CustomerWarnings.NoRecord);
         var now = _time.GetUtcNow();
         foreach (var customer in _file is null ? [] : changed.Where(customer => ReferenceEquals(customer, after.Find(customer.Name))))
-        {
-            foreach (var endpoint in customer.Endpoints.Where(endpoint => endpoint.HasFrom))
-                LogFromIgnored(_logger, endpoint.Id);
             WarnIfExpired(customer, now);
-        }
 
         AwaitExpiries(after, now);
         RaiseChanged();
@@ -290,10 +289,6 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
 
     [LoggerMessage(2762, LogLevel.Information, "Loaded PicoCustomers. The rules for these customers are in force: {Count} in total.")]
     private static partial void LogLoaded(ILogger logger, int count);
-
-    [LoggerMessage(2768, LogLevel.Warning,
-        "The PicoCustomer entry for {Endpoint} sets 'from', which is enforced only in Kubernetes. Use access.networks or a firewall instead.")]
-    private static partial void LogFromIgnored(ILogger logger, string endpoint);
 
     [LoggerMessage(2798, LogLevel.Warning, "{Warning}")]
     private static partial void LogAdmitsNobody(ILogger logger, string warning);

@@ -39,6 +39,9 @@ internal sealed partial class RevokedList : IDisposable
     /// <summary>True if there is a list, even an empty one.</summary>
     public bool IsEnabled => _file is not null || IsFed;
 
+    /// <summary>True if the list revokes anything.</summary>
+    public bool HasEntries => _names.Count > 0;
+
     /// <summary>True if <c>RevokedFeed</c> supplies a list, in addition to any file.</summary>
     public bool IsFed => _feed.Text is not null;
 

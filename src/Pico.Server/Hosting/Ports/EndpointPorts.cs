@@ -61,6 +61,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
     {
         routes.Appeared += OnRoute;
         routes.Disappeared += OnRoute;
+        routes.Catalog.Changed += OnDeclaration;
         lifecycle.Stopped.Register(Dispose);
     }
 
@@ -193,6 +194,15 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         }
     }
 
+    private void OnDeclaration(string endpointId)
+    {
+        lock (_lock)
+        {
+            foreach (var port in _byEndpoint.GetValueOrDefault(endpointId) ?? [])
+                Update(port);
+        }
+    }
+
     private void OnTimer(object? port)
     {
         lock (_lock)
@@ -248,8 +258,10 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         var isOfResource = port.Source == OfResource;
         if (isOfResource && _range?.Contains(port.Number) != true)
             return $"it is outside proxy.service-ports ('{options.ServicePorts}').";
+        if (!isOfResource && routes.Catalog.HasUnenforcedFrom(port.Options.EndpointId))
+            return "its PicoCustomer entry sets 'from', which only Kubernetes enforces. Replace that with access.networks.";
 
-        // Nodes could disagree on which of two resources came first, and lead clients to the wrong customer. So neither gets the port.
+        // Servers could disagree on which of two resources came first, and lead clients to the wrong customer. So neither gets the port.
         var rival = _byNumber.GetValueOrDefault(port.Number)?.TakeWhile(other => isOfResource || other != port).FirstOrDefault(other => other != port && Overlap(port, other));
         return rival is null ? null : $"the endpoint {rival.Options.EndpointId} ({rival.Source}) uses the same port.";
     }

@@ -33,6 +33,10 @@ public sealed class IneffectiveProtectionTests : IDisposable
     [Theory]
     [InlineData("PICO_ADMIN_AUTH_SECRET", "", 0, "is empty")]
     [InlineData("PICO_ADMIN_BIND_ADR", "127.0.0.1:8003", 2, "PICO_ADMIN_BIND_ADDR")]
+    [InlineData("PICO_AUTH_SECRET", "a-secret", 2, "PICO_UPSTREAM_AUTH_SECRET")]
+    [InlineData("PICO_AUTH_CUSTOMERS_FILE", "customers.yaml", 2, "did you mean PICO_UPSTREAM_AUTH_CUSTOMERS_FILE?")]
+    [InlineData("PICO_AUTH_LOGIN_PAGE", "of-another-program", 0, "it is ignored")]
+    [InlineData("PICO_AUTH_SERVICE_HOST", "10.0.0.1", 0, "bind-addr")]
     [InlineData("PICO_ADMIN_PORT_8003_TCP_ADDR", "10.0.0.1", 0, "bind-addr")]
     public Task Variable_IsRefused_OnlyIfAPortWouldBeMoreOpen(string variable, string value, int exitCode, string part) =>
         _folder.ExpectAsync("pico server --admin.auth.secret-files @secret --print-config", exitCode, part, new() { [variable] = value });
@@ -43,6 +47,9 @@ public sealed class IneffectiveProtectionTests : IDisposable
     [InlineData("pico server --upstream.proxy-protocol --proxy.trusted-proxies 10.0.0.9", "upstream.trusted-proxies")]
     [InlineData("pico server --proxy.ports db=:15432?proxy-protocol", "proxy.trusted-proxies")]
     [InlineData("pico server --admin.allow-unauthenticated-from 203.0.113.7/3", "without host bits")]
+    [InlineData("pico server --proxy.trusted-proxies 10.0.0.0/8,203.0.113.7/3", "without host bits")]
+    [InlineData("pico server --upstream.trusted-proxies 127.9.9.9/8", "without host bits")]
+    [InlineData("pico server --proxy.trusted-proxies 127/8", "without host bits")]
     [InlineData("pico agent a/1 --server pico.example.com:8001 --token-file @token", "wss://HOST:PORT")]
     [InlineData("pico agent a/1 --server wss://a.example.com,10.0.0.1:8001 --token t", "'10.0.0.1:8001' has no scheme")]
     [InlineData("pico forward 1=a --server pico.example.com:8000 --token t", "has no scheme")]
@@ -63,6 +70,7 @@ public sealed class IneffectiveProtectionTests : IDisposable
     [InlineData("pico server --config @sample.yaml")]
     [InlineData("pico server --proxy.proxy-protocol --proxy.trusted-proxies 10.0.0.9")]
     [InlineData("pico server --admin.allow-unauthenticated-from 0.0.0.0/0,::/0")]
+    [InlineData("pico server --proxy.trusted-proxies 203.0.113.7/32,203.0.113.8,fd00::/8 --upstream.trusted-proxies 0.0.0.0/0")]
     [InlineData("pico agent a/1 --server pico.example.com:8001")]
     [InlineData("pico agent a/1 --server ws://pico.example.com:8001 --token t")]
     [InlineData("pico agent a/1 --server pico.example.com:443,localhost:8001,[::1]:8001 --token t")]

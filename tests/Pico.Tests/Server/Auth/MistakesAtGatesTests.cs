@@ -8,6 +8,7 @@ using Pico.Core.Customers;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Keys;
 using Pico.Server.Auth.Revocation;
+using Pico.Server.Errors;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
@@ -183,16 +184,39 @@ public sealed class MistakesAtGatesTests : IDisposable
         Assert.Equal(TokenFailure.Revoked, (await gate.VerifyAsync($"Bearer {Sign("""{"sub": "other"}""")}", Stop)).Failure);
     }
 
-    [Theory(Timeout = 120_000)]
-    [InlineData("ann", true)]
-    [InlineData("# nobody", false)]
-    public async Task List_AtAPortWithoutKeys_IsWarnedOf(string list, bool warns)
+    [Fact(Timeout = 120_000)]
+    public async Task List_WithEntries_AtAPortWithoutKeys_StopsTheStart()
     {
-        await using var gate = TestParts.Gate(new TokenAuthOptions { RevokedFile = _folder.Write("revoked", list) }, "proxy.auth", _clock, _log);
+        var file = _folder.Write("revoked", "ann");
+
+        var failure = await Assert.ThrowsAsync<ServerStartException>(() => TestServer.StartAsync(o => o.Proxy.Auth.RevokedFile = file));
+
+        Assert.True(failure.IsMisconfigured);
+        Assert.Matches("^--proxy.auth.revoked-file has entries, but no effect.*--proxy.auth.public-key-files", failure.Message);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task List_AtAPortWithOnlyCustomers_IsAccepted()
+    {
+        var options = new TokenAuthOptions { RevokedFile = _folder.Write("revoked", "ann"), CustomerSource = new TestCustomers() };
+        await using var gate = TestParts.Gate(options, "upstream.auth", _clock, _log);
 
         await gate.StartAsync(Stop);
 
-        Assert.Equal(warns, Warnings.Any(warning => warning.Contains("revocation list has no effect", StringComparison.Ordinal)));
+        Assert.Empty(Warnings);
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task List_WithoutEntries_AtAPortWithoutKeys_IsAccepted_AndALaterEntryIsWarnedOf()
+    {
+        var options = new TokenAuthOptions { RevokedFile = _folder.Write("revoked", "# nobody") };
+        await using var gate = TestParts.Gate(options, "proxy.auth", _clock, _log);
+        await gate.StartAsync(Stop);
+        Assert.Empty(Warnings);
+
+        options.RevokedFeed.Set("ann");
+
+        Assert.Contains("revocation list has no effect", Assert.Single(Warnings), StringComparison.Ordinal);
     }
 
     [Theory(Timeout = 120_000)]

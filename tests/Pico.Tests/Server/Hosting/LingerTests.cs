@@ -169,7 +169,7 @@ public sealed class LingerTests : IDisposable
     [Fact(Timeout = 120_000)]
     public async Task Stop_RevokedListFromThePlatform_IsNoLongerCompared()
     {
-        await using var server = await TestServer.StartAsync(Lingering(Hour) + (o => o.Upstream.Auth.RevokedFeed.Set("ann")), _log);
+        await using var server = await TestServer.StartAsync(Lingering(Hour) + (o => o.Upstream.Auth.RevokedFeed.Set("")), _log);
         await using var database = await server.ServeTcpAsync("db");
         await using var session = await OpenSessionAsync(server);
         using var client = new HttpClient();
