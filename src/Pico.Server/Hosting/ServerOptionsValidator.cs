@@ -45,6 +45,7 @@ public static class ServerOptionsValidator
         TokenAuthRules.CheckProvider(options.Admin.Auth, "admin.auth", errors, readsEndpoints: false);
         CheckProxyProtocol("proxy", proxy.ProxyProtocol, proxy.TrustedProxies, errors);
         CheckProxyProtocol("upstream", upstream.ProxyProtocol, upstream.TrustedProxies, errors);
+        CheckAgentsBehindBalancer(options, errors);
         if (proxy.ProxyProtocolFromHttpProxy && (!(proxy.ProxyProtocol || proxy.PortsFile.Length > 0 || proxy.Ports.Any(p => p.ProxyProtocol)) || proxy.TrustedProxies.Count == 0))
         {
             errors.Add(new(
@@ -67,6 +68,22 @@ public static class ServerOptionsValidator
             errors.Add(new(
                 $"{port}.proxy-protocol", "true",
                 $"'false', unless {port}.trusted-proxies lists your load balancers; otherwise anyone could name any address"));
+        }
+    }
+
+    // The clients' TCP load balancer usually serves the agents too. Without the header, it lends its private address to every stranger.
+    private static void CheckAgentsBehindBalancer(ServerOptions options, List<OptionError> errors)
+    {
+        var upstream = options.Upstream;
+        var needsCredential = upstream.Auth.IsEnabled || upstream.Issuers.Count > 0 || upstream.Tls.EffectiveClientAuth == TlsClientAuth.Require;
+        var isDecided = needsCredential || upstream.ProxyProtocol || upstream.AllowUnauthenticatedFrom.Count > 0;
+        if (options.Proxy is { ProxyProtocol: true, TrustedProxies.Count: > 0 } && !isDecided)
+        {
+            errors.Add(new(
+                "proxy.proxy-protocol", "true",
+                "a credential for agents to go with this option (upstream.auth.public-key-files or similar), or upstream.proxy-protocol; "
+                + "otherwise anyone could register endpoints through the load balancer, with its private address. "
+                + "If it does not forward to the upstream port, list your agents' networks in upstream.allow-unauthenticated-from"));
         }
     }
 

@@ -51,7 +51,7 @@ public sealed class EntranceTests
         await using var far = Launch(network, Far, Published(Far, "proxy-protocol=false", "--cluster.join", $"127.0.0.1:{Near + Gossip}"));
         await using var keyed = Launch(
             network, Keyed, "--proxy.auth.public-key-files", folder.Write("key.pem", TokenIssuer.Pem(issuer)), "--cluster.join", $"127.0.0.1:{Near + Gossip}",
-            "--proxy.trusted-proxies", Trusted, "--proxy.proxy-protocol");
+            "--proxy.trusted-proxies", Trusted, "--proxy.proxy-protocol", "--upstream.allow-unauthenticated-from", "127.0.0.1");
         var endpoints = $"web/{service.Port},db/tcp://127.0.0.1:{service.Port}";
         await using var agent = AgentProcess.Launch(new($"ws://127.0.0.1:{Near + Upstream}"), endpoints, network.Inside);
         await using var balancer = await HAProxy.StartAsync(string.Concat(Ways.Concat(WaysToKeyed).SelectMany(way => way.Sections)), network.Space.Launcher);

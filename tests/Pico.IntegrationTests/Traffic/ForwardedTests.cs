@@ -5,6 +5,9 @@ namespace Pico.IntegrationTests.Traffic;
 /// <summary>What a service learns of the client, and whom Pico believes.</summary>
 public sealed class ForwardedTests(SharedServer shared)
 {
+    private static readonly string[] BehindTcpBalancer =
+        ["--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1", "--upstream.allow-unauthenticated-from", "127.0.0.1"];
+
     private const string Show =
         "location / { return 200 \"for=$http_x_forwarded_for proto=$http_x_forwarded_proto host=$http_x_forwarded_host forwarded=$http_forwarded\"; }";
 
@@ -43,7 +46,7 @@ public sealed class ForwardedTests(SharedServer shared)
     public async Task ProxyProtocol_FromHAProxy_GivesTheClientsAddress(string version)
     {
         await using var nginx = await NginxService.StartAsync(Show);
-        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1"]);
+        await using var web = await shared.ExposeAsync(nginx.Port, options: BehindTcpBalancer);
         await using var balancer = await HAProxyService.StartAsync(web.Server, TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(10), version);
 
         var reply = await Curl.RunAsync(["-H", web.Header, "--interface", "127.0.0.9", balancer.Proxy.ToString()]);
@@ -58,7 +61,7 @@ public sealed class ForwardedTests(SharedServer shared)
     {
         using var folder = new TempFolder();
         await using var nginx = await NginxService.StartAsync(Show);
-        await using var web = await shared.ExposeAsync(nginx.Port, options: ["--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1"]);
+        await using var web = await shared.ExposeAsync(nginx.Port, options: BehindTcpBalancer);
         await using var balancer = await HAProxyService.StartAsync(web.Server, Idle, Idle, version, await TlsAsync(folder), "mode tcp");
 
         foreach (var http in (string[])["--http1.1", "--http2-prior-knowledge"])
@@ -78,7 +81,7 @@ public sealed class ForwardedTests(SharedServer shared)
         using var folder = new TempFolder();
         await using var nginx = await NginxService.StartAsync(Show);
         await using var web = await shared.ExposeAsync(nginx.Port, options: [
-            "--proxy.proxy-protocol", "true", "--proxy.trusted-proxies", "127.0.0.1", "--proxy.proxy-protocol-from-http-proxy", isHttpProxy]);
+            .. BehindTcpBalancer, "--proxy.proxy-protocol-from-http-proxy", isHttpProxy]);
         await using var balancer = await HAProxyService.StartAsync(
             web.Server, Idle, Idle, "send-proxy-v2", await TlsAsync(folder), "option forwardfor", "http-request set-header X-Forwarded-Proto https");
 

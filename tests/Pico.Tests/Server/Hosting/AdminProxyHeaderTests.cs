@@ -22,6 +22,7 @@ public sealed class AdminProxyHeaderTests
         {
             options.Proxy.ProxyProtocol = speaksIt;
             options.Proxy.TrustedProxies = [trusted];
+            options.Upstream.AllowUnauthenticatedFrom = ["127.0.0.1"];
         });
         using var client = new TcpClient();
         await client.ConnectAsync(server.Server.AdminAddress, TestContext.Current.CancellationToken);

@@ -222,6 +222,7 @@ public sealed class UpstreamLimitTests
         {
             o.Proxy.Limits.ConnectionsPerClient = 1;
             (o.Proxy.ProxyProtocol, o.Proxy.TrustedProxies) = (true, ["127.0.0.1"]);
+            o.Upstream.AllowUnauthenticatedFrom = ["127.0.0.1"];
         });
         using var one = await ConnectAndAskAsync(server.Server.ProxyAddress, "PROXY TCP4 192.0.2.1 192.0.2.9 1000 80\r\n");
 

@@ -24,6 +24,7 @@ public sealed class TcpPortTests
         {
             (o.Proxy.Tls.CertificateFile, o.Proxy.Tls.KeyFile) = certificate.WriteTo(folder);
             (o.Proxy.ProxyProtocol, o.Proxy.TrustedProxies) = (!hasHeader, ["127.0.0.1"]);
+            o.Upstream.AllowUnauthenticatedFrom = ["127.0.0.1"];
             o.Proxy.Ports = [Port("db") with { Tls = hasTls, ProxyProtocol = hasHeader }];
         });
         await using var agent = await server.ServeTcpAsync("db");

@@ -137,6 +137,7 @@ public sealed class ProxyPortTests
         Assert.Contains(ServerOptionsValidator.Validate(options), error => error.Key == "proxy.proxy-protocol-from-http-proxy");
 
         options.Proxy.TrustedProxies = ["10.0.0.1"];
+        options.Upstream.AllowUnauthenticatedFrom = ["127.0.0.1"];
         Assert.Empty(ServerOptionsValidator.Validate(options));
     }
 
