@@ -31,6 +31,9 @@ public sealed record PortStatus
     /// <summary>The protocol that the agents have registered, else that of the port.</summary>
     public required string Protocol { get; init; }
 
+    /// <summary>Whom the port admits, in words for people; null unless it is listening, or only waits for an agent.</summary>
+    public string? Admits { get; init; }
+
     /// <summary>Open client connections at this node.</summary>
     public required int Connections { get; init; }
 

@@ -95,6 +95,7 @@ internal static class StatusColumns
         new("CLIENTS", p => ConsoleText.Number(p.Connections)) { IsNumber = true, Rank = 3 },
         new("SOURCE", p => p.Source) { Rank = 5 },
         new("ADDRESS", p => p.Address) { IsWide = true },
+        new("ADMITS", p => p.Admits ?? "") { Least = 12, Rank = 2 },
         new("ERROR", p => p.Error ?? "") { Least = 12, Rank = 1 },
     ];
 

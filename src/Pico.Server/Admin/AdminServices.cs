@@ -43,6 +43,7 @@ internal static class AdminServices
             .AddSingleton<EndpointReporter>()
             .AddSingleton<EndpointDetails>()
             .AddSingleton<TunnelReporter>()
+            .AddSingleton<PortAudience>()
             .AddSingleton<PortReporter>()
             .AddSingleton<GossipReporter>()
             .AddSingleton<StatusReporter>();

@@ -9,7 +9,8 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Server.Admin.Status;
 
 /// <summary>Reports the ports that lead to one endpoint, and who serves them.</summary>
-internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdentity node, AgentHistory history, ICustomerDirectory customers)
+internal sealed class PortReporter(
+    IPortList ports, PortAudience audience, RouteTable routes, NodeIdentity node, AgentHistory history, ICustomerDirectory customers)
 {
     /// <summary>The path of the report.</summary>
     public const string Path = "/status/ports";
@@ -39,6 +40,7 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
             });
         }
 
+        var rule = (endpoint?.Policy ?? routes.Catalog.Find(port.Options.EndpointId).Policy).Access;
         return new PortStatus
         {
             Endpoint = port.Options.EndpointId,
@@ -48,6 +50,7 @@ internal sealed class PortReporter(IPortList ports, RouteTable routes, NodeIdent
             State = MetricLabel.Of(port.State),
             Error = port.Error ?? (endpoint is null || port.State == PortState.None ? null : Mismatch(port.Options, endpoint)),
             Protocol = endpoint is null ? PortSpecs.NameOf(port.Options.Protocol) : ProtocolNames.Of(endpoint.Protocol),
+            Admits = port.State is PortState.Listening or PortState.Refusing ? audience.Describe(port.Options, rule) : null,
             Connections = port.Connections,
             Upstreams = count,
             Agents = agents,

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Core;
+using Pico.Core.Endpoints;
 using Pico.Core.Tasks;
 using Pico.Server.Admin.Status;
 using Pico.Server.Node;
@@ -27,8 +28,9 @@ namespace Pico.Server.Hosting.Ports;
 /// </code>
 /// An HTTP port always listens, since it can say what is wrong. A change touches only the ports concerned. Thread-safe.
 /// </summary>
-internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable routes, NodeLifecycle lifecycle, ProxyOptions options, TimeProvider time, ILogger<EndpointPorts> logger)
-    : IDisposable
+internal sealed partial class EndpointPorts(
+    PortSockets sockets, RouteTable routes, NodeLifecycle lifecycle, ProxyOptions options, PortAudience audience, TimeProvider time,
+    ILogger<EndpointPorts> logger) : IDisposable
 {
     /// <summary>The source of the ports that Services lead to.</summary>
     public const string OfResource = "PicoEndpoint";
@@ -226,7 +228,7 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         }
         else if (before is PortState.None or PortState.Failed)
         {
-            LogOpened(port.Number, port.Options.EndpointId, port.Source);
+            LogOpened(port.Number, port.Options.EndpointId, port.Source, audience.Explain(port.Options, AccessRule.OfPort));
         }
 
         port.NextLook?.Dispose();
@@ -307,8 +309,9 @@ internal sealed partial class EndpointPorts(PortSockets sockets, RouteTable rout
         return ports ?? [];
     }
 
-    [LoggerMessage(2031, LogLevel.Information, "Opened port {Port} for the endpoint {Endpoint} ({Source}).")]
-    private partial void LogOpened(int port, string endpoint, string source);
+    [LoggerMessage(2031, LogLevel.Information,
+        "Opened port {Port} for the endpoint {Endpoint} ({Source}). Unless the endpoint has an access rule, it admits {Clients}.")]
+    private partial void LogOpened(int port, string endpoint, string source, string clients);
 
     [LoggerMessage(2032, LogLevel.Information, "Closed port {Port} of the endpoint {Endpoint}.")]
     private partial void LogClosed(int port, string endpoint);

@@ -53,7 +53,7 @@ public sealed class HttpPortTests : IDisposable
         Assert.Equal("unauthorized", await GetAsync((await server.PortAsync("ruled")).Port, version));
         Assert.Equal("unauthorized", await GetAsync(server.Server.ProxyAddress.Port, version, ("x-pico-endpoint", "open")));
         using var details = await server.AdminAsync("/status/endpoints/open");
-        Assert.Contains("(needs no token)", await details.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
+        Assert.Contains("(admits only this host)", await details.Content.ReadAsStringAsync(Stop), StringComparison.Ordinal);
     }
 
     [Fact]
