@@ -33,6 +33,9 @@ internal readonly struct EndpointDeclaration(WorkloadClusterItem? item, Customer
     /// <summary>The ServiceAccounts that may reach the agents of <see cref="AgentsEntry"/>. They reach no other agent.</summary>
     public IReadOnlyList<string> Clients => item?.Clients ?? customer?.Clients ?? [];
 
+    /// <summary>True if the owner's item or entry is not public. That holds whatever credential its agents have.</summary>
+    public bool IsPrivate => item?.IsPrivate ?? Entry is { IsPublic: false };
+
     /// <summary>True if the ID must lead nowhere, because its owner is suspended or invalid.</summary>
     public bool IsClosed => IsReserved && (item?.IsClosed ?? customer!.Value.IsClosed);
 

@@ -11,13 +11,13 @@ namespace Pico.Server.Upstreams.Access;
 /// <param name="Clients">The <c>clients</c> of that record; null if no ServiceAccount can be a client.</param>
 internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList<string>? Clients)
 {
-    /// <summary>True if it is a workload cluster's private item. Unlike a customer's entry, a new item makes agents private that are already there.</summary>
-    public bool IsPrivateItem { get; init; }
+    /// <summary>True if it has a private item or entry. A new one also makes agents private that are already there.</summary>
+    public bool IsPrivate { get; init; }
 
     /// <summary>True if these access conditions could refuse a client that <paramref name="earlier"/> has admitted.</summary>
     public bool IsNarrowerThan(ClientTerms earlier) =>
         (earlier.IsPublic && !IsPublic)
-        || (IsPrivateItem && !earlier.IsPrivateItem)
+        || (IsPrivate && !earlier.IsPrivate)
         || (earlier.Rule.Networks is not [] && (AsksMoreTokensThan(earlier.Rule) || HasFewerAddressesThan(earlier.Rule)))
         || (earlier.Clients ?? []).Any(item => !CustomerClients.Admit(Clients ?? [], item));
 

@@ -18,6 +18,9 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     /// <inheritdoc cref="EndpointDeclaration.AgentsEntry"/>
     public CustomerEndpoint? Entry => declaration.AgentsEntry;
 
+    /// <inheritdoc cref="EndpointDeclaration.IsPrivate"/>
+    public bool IsDeclaredPrivate => declaration.IsPrivate;
+
     /// <inheritdoc cref="EndpointDeclaration.Item"/>
     public WorkloadClusterItem? Item => declaration.Item;
 
@@ -63,8 +66,8 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
 
     /// <summary>Why the rule or a private entry refuses <paramref name="client"/>, whichever agent serves the endpoint.</summary>
     public AccessRefusal FindRefusal(AdmittedClient client, string endpointId) =>
-        client.FindRefusal(endpointId, Rule, isPrivate: declaration.Entry is { IsPublic: false });
+        client.FindRefusal(endpointId, Rule, isPrivate: IsDeclaredPrivate);
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
-    public bool IsPrivate(Upstream upstream) => Item is { IsPrivate: true } || (upstream.IsOfCustomer && Entry is not { IsPublic: true });
+    public bool IsPrivate(Upstream upstream) => IsDeclaredPrivate || (upstream.IsOfCustomer && Entry is not { IsPublic: true });
 }

@@ -33,7 +33,7 @@ internal sealed class PolicyMerger(EndpointDefaults defaults, EndpointCatalog ca
     // Only its own entry or item makes such a registration public, so one that has lost it stays private until it ends.
     private static bool HasPrivate(ReadOnlySpan<Upstream> upstreams, EndpointDeclaration declaration)
     {
-        if (declaration.Item is { IsPrivate: true })
+        if (declaration.IsPrivate)
             return true;
         foreach (var upstream in upstreams)
         {

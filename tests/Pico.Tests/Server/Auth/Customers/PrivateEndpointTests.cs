@@ -70,22 +70,42 @@ public sealed class PrivateEndpointTests
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Endpoint_IsPrivateFromTheFirstRegistrationWithASecret_AndHasItsEntrysSettings()
+    public async Task Endpoint_IsAsPrivateAsItsEntry_WhateverItsAgentsCredential_AndHasItsEntrysSettings()
     {
-        var secret = _customers.Add("acme", "{name: web, hostHeader: intranet}");
+        var secret = _customers.Add("acme", "{name: web, hostHeader: intranet}, {name: shop, public: true, hostHeader: intranet}");
         await using var site = await Site.StartAsync(configure: o =>
             (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey, o.Proxy.Ports) = (_customers, TokenMint.Es256Key, [Port("acme-web")]));
-        var (server, endpoint) = (site.Cluster[0], $"acme-web/127.0.0.1:{await site.AddServiceAsync()}");
-        await using var withJwt = Agent(server, endpoint, Token("acme-web"));
-        await site.Cluster.KnowAsync("acme-web", 1);
-        Assert.Equal("intranet", (await site.AskAsync("GET acme-web"))["got-host"]);
+        var (server, service) = (site.Cluster[0], $"127.0.0.1:{await site.AddServiceAsync()}");
+        await using var withJwt = Agent(server, $"acme-web/{service}", Token("acme-web"));
+        await using var ofPublicEntry = Agent(server, $"acme-shop/{service}", Token("acme-shop"));
+        await using var withoutEntry = Agent(server, $"acme-wiki/{service}", Token("acme-wiki"));
+        foreach (var id in new[] { "acme-web", "acme-shop", "acme-wiki" })
+            await site.Cluster.KnowAsync(id, 1);
+        Assert.Equal("502 no_available_upstreams", (await site.AskAsync("GET acme-web")).Outcome);
+        Assert.Equal("intranet", (await site.AskAsync("GET acme-shop"))["got-host"]);
+        Assert.Equal("200", (await site.AskAsync("GET acme-wiki")).Outcome);
 
-        await using var withSecret = Agent(server, endpoint, secret);
+        await using var withSecret = Agent(server, $"acme-web/{service}", secret);
         await site.Cluster.KnowAsync("acme-web", 2);
 
         Assert.Equal("502 no_available_upstreams", (await site.AskAsync("GET acme-web")).Outcome);
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         Assert.Equal("service", await http.GetStringAsync($"http://127.0.0.1:{(await server.PortAsync("acme-web")).Port}/", Stop));
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task NewEntry_ClosesAnAnonymousConnection_ToAnAgentWithAJwt()
+    {
+        await using var server = await TestServer.StartAsync(
+            o => (o.Upstream.Auth.CustomerSource, o.Upstream.Auth.PublicKey) = (_customers, TokenMint.Es256Key));
+        await using var agent = await server.ServeTcpAsync("acme-db", Token("acme-db"));
+        await using var client = await TestAgent.ConnectAsync(server.Server.ProxyAddress, path: "/pico/v1/forward");
+        var stream = (await client.Tunnel.OpenAsync(new StreamOpen { EndpointId = "acme-db", Protocol = EndpointProtocol.Tcp }, Stop)).AsStream();
+        await stream.ExpectAsync("acme-db");
+
+        _customers.Add("acme", "{name: db}");
+
+        await Assert.ThrowsAnyAsync<IOException>(() => stream.ReadAsync(new byte[1], Stop).AsTask());
     }
 
     private static string Token(string permits) => TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { permits } });
