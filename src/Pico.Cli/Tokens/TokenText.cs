@@ -26,6 +26,7 @@ internal static class TokenText
             return;
         Line(output, "algorithm", report.Algorithm);
         Line(output, "key ID", report.KeyId);
+        Line(output, "signing key", report.KeyFingerprint);
         Line(output, "expires", report.Expires is { } end ? $"{ConsoleText.Time(end)} ({Distance(end - now)})" : "never");
         Line(output, "cut-off", report.CutOff ? "a client's open connections are closed when the token expires" : null);
         Line(output, "valid from", report.NotBefore is { } begin ? ConsoleText.Time(begin) : null);

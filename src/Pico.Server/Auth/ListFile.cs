@@ -33,6 +33,9 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
     /// <summary>Why the file is not fully applied; null if it is.</summary>
     public string? Error => _error;
 
+    /// <summary>The file's path, if a change must not wait for the next poll. Where its folder cannot be watched, the poll remains.</summary>
+    public string? WatchedPath { get; init; }
+
     /// <summary>Reads the file for the first time, and follows it. Throws <see cref="FormatException"/> that names the option if it is wrong.</summary>
     public void Start()
     {
@@ -48,6 +51,8 @@ internal sealed partial class ListFile(string name, WatchedFile file, Func<strin
         if (_error is not null)
             LogNotApplied(logger, name, _error);
         _watcher = new FileWatcher(TokenKeys.RefreshInterval, time, Poll);
+        if (WatchedPath is not null)
+            _watcher.WatchFolderOf(WatchedPath);
     }
 
     /// <summary>Rereads the file, in case an entry was just added. Calls within <c>LeastInterval</c> only await the latest read.</summary>

@@ -25,6 +25,7 @@ internal static class RenewalRule
     {
         Identity = "",
         Fingerprint = "",
+        KeyFingerprint = "",
         Hash = "",
         Names = VerifiedToken.Anonymous.Names,
         Warnings = VerifiedToken.Anonymous.Warnings,

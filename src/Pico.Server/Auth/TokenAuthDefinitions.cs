@@ -54,7 +54,7 @@ public static class TokenAuthDefinitions
             + "If unset, only tokens of jwks-url need the claim, which may be flat.")
         .Add(
             $"{prefix}.revoked-file", OptionTypes.ExistingFile, o => o.RevokedFile, (o, v) => o.RevokedFile = v,
-            "Revoked tokens: one subject, jti or fingerprint per line. Reloaded on change. Revocation closes open connections.");
+            "Revoked tokens: one subject, jti, or fingerprint of a token or key per line. Reloaded on change. Revocation closes open connections.");
 
     /// <summary>The options that only the upstream port has.</summary>
     internal static OptionSet<TokenAuthOptions> OfCustomers { get; } = new OptionSet<TokenAuthOptions>()

@@ -138,7 +138,7 @@ internal sealed class TokenGate : IAsyncDisposable
 
     /// <summary>Why <paramref name="token"/>, which this gate has verified, no longer admits; null if it still does, its own expiry aside.</summary>
     public TokenResult? FindWithdrawal(VerifiedToken token) => Revoked.Has(token)
-        ? TokenResult.Refused(TokenFailure.Revoked, $"the token {token.Fingerprint} was revoked") with { Holder = token }
+        ? TokenResult.Refused(TokenFailure.Revoked, Revoked.Explain(token)) with { Holder = token }
         : _customers?.FindWithdrawal(token) ?? _issuers.Clusters?.FindWithdrawal(token);
 
     /// <summary>Makes a watch that calls <paramref name="end"/> when the token that it follows is withdrawn. Null at a port without tokens.</summary>

@@ -147,6 +147,7 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
             IssuedAt = DateOf(token.IssuedAt) ?? DateOf(token.ValidFrom),
             ClockSkew = ClockSkew,
             Fingerprint = Fingerprint(token),
+            KeyFingerprint = KeyParser.Fingerprint(token.SigningKey),
             Names = names,
             Principal = principal,
             Key = key,

@@ -56,6 +56,9 @@ internal sealed record VerifiedToken
     /// <summary>Its name in status and logs, which <c>revoked-file</c> takes too; empty for <see cref="Anonymous"/>.</summary>
     public string Fingerprint { get; init; } = "";
 
+    /// <summary>The fingerprint of the key that has signed it, by which <c>revoked-file</c> revokes all of that key's tokens; empty for a secret.</summary>
+    public string KeyFingerprint { get; init; } = "";
+
     /// <summary>The other names by which <c>revoked-file</c> revokes it: its subject and its <c>jti</c>. A customer's secret has none.</summary>
     public string[] Names { get; init; } = [];
 

@@ -32,7 +32,7 @@ public static class TokenInspector
         var form = await VerifyAsync(token, rules, new TokenAuthOptions(), time, cancellationToken);
         var signature = form.Failure == TokenFailure.UnknownKey
             ? await CheckSignatureAsync(token, rules, keys, time, cancellationToken)
-            : new SignatureCheck(false, null, [], [form.Reason]);
+            : new SignatureCheck(false, null, null, [], [form.Reason]);
         var unread = new TokenReport { Problems = signature.Problems };
         try
         {
@@ -63,6 +63,7 @@ public static class TokenInspector
             Warnings = claims.Warnings,
             SignatureChecked = signature.IsDone,
             VerifiedBy = signature.VerifiedBy,
+            KeyFingerprint = signature.KeyFingerprint,
             NotVerifiedBy = signature.NotVerifiedBy,
             Algorithm = decoded.Algorithm,
             KeyId = decoded.KeyId,
@@ -84,19 +85,41 @@ public static class TokenInspector
     private static async Task<SignatureCheck> CheckSignatureAsync(
         string token, TokenAuthOptions rules, IReadOnlyList<InspectionKey> keys, TimeProvider time, CancellationToken cancellationToken)
     {
-        string? verifiedBy = null;
+        InspectionKey? verifier = null;
         var failures = new List<string>();
         foreach (var key in keys)
         {
             var result = await VerifyAsync(token, rules, key.Options, time, cancellationToken);
-            // Claims are judged after the signature: what complains of them has found it good.
-            if (result.IsValid || result.Failure is not (TokenFailure.UnknownKey or TokenFailure.Signature or TokenFailure.Algorithm))
-                verifiedBy ??= key.Name;
+            if (HasGoodSignature(result))
+                verifier ??= key;
             else
                 failures.Add($"{key.Name}: {result.Reason}");
         }
 
-        return new(keys.Count > 0, verifiedBy, failures, verifiedBy is null ? failures : []);
+        return verifier is null
+            ? new(keys.Count > 0, null, null, failures, failures)
+            : new(true, verifier.Name, await FindSignerAsync(token, verifier, time, cancellationToken), failures, []);
+    }
+
+    // Claims are judged after the signature: what complains of them has found it good.
+    private static bool HasGoodSignature(TokenResult result) =>
+        result.IsValid || result.Failure is not (TokenFailure.UnknownKey or TokenFailure.Signature or TokenFailure.Algorithm);
+
+    // A file can have several keys, and the refusal of an expired token names none of them.
+    private static async Task<string?> FindSignerAsync(string token, InspectionKey file, TimeProvider time, CancellationToken cancellationToken)
+    {
+        if (!TokenVerifier.TryParse(token, out var parsed, out _))
+            return null;
+        await using var ring = new TokenKeys(file.Options, "key", time, NullLogger.Instance) { IsOfPort = false };
+        await ring.StartAsync(cancellationToken);
+        var verifier = new TokenVerifier(new(), ring, time);
+        foreach (var key in ring.Find(parsed.Alg, parsed.Kid, parsed.Issuer))
+        {
+            if (HasGoodSignature(await verifier.TryVerifyAsync(parsed, key)))
+                return KeyParser.Fingerprint(key);
+        }
+
+        return null;
     }
 
     /// <summary>Returns all errors in the claims, and the permissions that they grant if time, issuer and audience are ignored.</summary>
@@ -132,7 +155,8 @@ public static class TokenInspector
         return await new TokenVerifier(rules, ring, time).VerifyAsync(token);
     }
 
-    private sealed record SignatureCheck(bool IsDone, string? VerifiedBy, IReadOnlyList<string> NotVerifiedBy, IReadOnlyList<string> Problems);
+    private sealed record SignatureCheck(
+        bool IsDone, string? VerifiedBy, string? KeyFingerprint, IReadOnlyList<string> NotVerifiedBy, IReadOnlyList<string> Problems);
 
     private sealed class FixedTime(DateTimeOffset now) : TimeProvider
     {

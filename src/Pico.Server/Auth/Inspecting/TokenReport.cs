@@ -20,6 +20,9 @@ public sealed record TokenReport
     /// <summary>The key that verifies it, as it was named; null if none does, or none was given.</summary>
     public string? VerifiedBy { get; init; }
 
+    /// <summary>The fingerprint of the key that verifies it, by which <c>revoked-file</c> revokes all of that key's tokens.</summary>
+    public string? KeyFingerprint { get; init; }
+
     /// <summary>What each key says that does not verify it: its name, and why.</summary>
     public IReadOnlyList<string> NotVerifiedBy { get; init; } = [];
 

@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
 using Microsoft.IdentityModel.Tokens;
+using Pico.Core.Customers;
 using Pico.Core.Files;
 
 namespace Pico.Server.Auth.Keys;
@@ -94,6 +95,9 @@ internal static class KeyParser
 
     /// <summary>A key's thumbprint (RFC 7638). It is the same in PEM, in a certificate and in a JWKS.</summary>
     public static string Thumbprint(SecurityKey key) => Thumbprints.GetValue(key, static key => Base64UrlEncoder.Encode(key.ComputeJwkThumbprint()));
+
+    /// <summary>A key's name in a revocation list: the start of its <see cref="Thumbprint"/>, written as a token's fingerprint is.</summary>
+    public static string Fingerprint(SecurityKey key) => CustomerSecret.Fingerprint(Convert.ToHexStringLower(Base64UrlEncoder.DecodeBytes(Thumbprint(key))));
 
     private static bool IsSecret(JsonWebKey key) => key.Kty == "oct" || string.Concat(key.K, key.D, key.P, key.Q, key.DP, key.DQ, key.QI).Length > 0;
 

@@ -7,7 +7,7 @@ using Pico.Server.Auth.Customers;
 
 namespace Pico.Server.Auth.Revocation;
 
-/// <summary>The tokens that one port refuses although they are valid: one subject, <c>jti</c> or fingerprint in each line of <c>revoked-file</c>.</summary>
+/// <summary>The tokens that one port refuses although they are valid: each line of <c>revoked-file</c> names a subject, a token or a key.</summary>
 internal sealed partial class RevokedList : IDisposable
 {
     private readonly RevokedFeed _feed;
@@ -30,7 +30,7 @@ internal sealed partial class RevokedList : IDisposable
         (_feed, _prefix, _customers, _logger) = (options.RevokedFeed, prefix, customers, logger);
         // A file that is removed keeps its last content: an accident must not let anybody back in.
         if (options.RevokedFile is { Length: > 0 } path)
-            _file = new ListFile($"--{prefix}.revoked-file ({path})", new WatchedFile(path, time), ApplyFile, time, logger);
+            _file = new ListFile($"--{prefix}.revoked-file ({path})", new WatchedFile(path, time), ApplyFile, time, logger) { WatchedPath = path };
     }
 
     /// <summary>Raised after the list has changed.</summary>
@@ -73,7 +73,7 @@ internal sealed partial class RevokedList : IDisposable
                 return true;
         }
 
-        if (names.Contains(token.Fingerprint))
+        if (names.Contains(token.Fingerprint) || names.Contains(token.KeyFingerprint))
             return true;
         foreach (var name in token.Names)
         {
@@ -86,6 +86,11 @@ internal sealed partial class RevokedList : IDisposable
             LogNearMiss(_logger, _prefix, token.Fingerprint, unqualified.Line, PrintableText.Of($"{token.Issuer}/{token.Account}"));
         return false;
     }
+
+    /// <summary>Says what the list has revoked, for a token that it <see cref="Has"/>.</summary>
+    public string Explain(VerifiedToken token) => _names.Contains(token.KeyFingerprint)
+        ? $"the key {token.KeyFingerprint} that signed the token {token.Fingerprint} was revoked"
+        : $"the token {token.Fingerprint} was revoked";
 
     /// <inheritdoc/>
     public void Dispose()

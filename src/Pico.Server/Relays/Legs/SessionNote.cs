@@ -78,7 +78,8 @@ internal sealed record SessionNote(VerifiedToken? Token, TimeSpan IdleTimeout)
         writer.Write(IdleTimeout.Ticks);
         writer.Write(Token?.CutOffAt?.UtcTicks ?? 0);
         writer.Write(Token?.Fingerprint ?? "");
-        foreach (var name in (Token?.Names ?? []).Distinct())
+        string[] names = Token is { KeyFingerprint.Length: > 0 } ? [.. Token.Names, Token.KeyFingerprint] : Token?.Names ?? [];
+        foreach (var name in names.Distinct())
             writer.Write(name);
         return output.Length <= MaxLength ? output.ToArray() : null;
     }
