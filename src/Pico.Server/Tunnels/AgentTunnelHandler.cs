@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Core.Endpoints;
 using Pico.Server.Auth.Catalog;
 using Pico.Server.Upstreams;
+using Pico.Server.Upstreams.Access;
 using Pico.Server.Upstreams.Policies;
 using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
@@ -13,7 +14,8 @@ namespace Pico.Server.Tunnels;
 /// tunnel's reader, one call at a time; <see cref="Attach"/> comes before the first, <see cref="End"/> after the last.
 /// </summary>
 internal sealed partial class AgentTunnelHandler(
-    RouteTable routes, TunnelAdmission admission, PolicyWarnings warnings, TimeProvider time, ILogger<AgentTunnelHandler> logger) : ITunnelHandler
+    RouteTable routes, TunnelAdmission admission, PolicyWarnings warnings, OpenStreams streams, TimeProvider time, ILogger<AgentTunnelHandler> logger)
+    : ITunnelHandler
 {
     /// <summary>How often a successor is looked for. Before the first look the gossip has told that the agent leaves its other nodes too.</summary>
     private static readonly TimeSpan SuccessorInterval = TimeSpan.FromSeconds(1.5);
@@ -158,6 +160,8 @@ internal sealed partial class AgentTunnelHandler(
             WithdrawAll(); // just now
         else
             refusal = JudgeAgain(_tunnel, registration.Id, upstream);
+        if (refusal is null)
+            streams.ApplyAgentAccess(upstream);
         return refusal;
     }
 

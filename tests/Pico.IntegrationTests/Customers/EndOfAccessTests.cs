@@ -34,6 +34,7 @@ public sealed class EndOfAccessTests : IAsyncDisposable
         new("narrower", Ends.All) { TunnelsNode = With(Elsewhere) },
         new("narrowerthere", Ends.Relayed) { OtherNode = With(Elsewhere) },
         new("needstoken", Ends.All) { TunnelsNode = With("access: {token: true}") },
+        new("agentaccess", Ends.All) { Agent = With("access: 192.0.2.0/24") },
         new("until", Ends.All) { Agent = With("until: 2020-01-31T18:00Z") },
         new("allow", Ends.All) { Agent = file => Regex.Replace(file, "allow: .*]", "allow: [\"db.corp:1\"]"), IsProxy = true },
         new("unlisted", Ends.AfterGrace) { Agent = _ => "endpoints: [{id: unlisted-other, address: 1}]" },

@@ -126,7 +126,7 @@ internal sealed partial class RuleNotices
         {
             foreach (var notice in Notices(rules).Select(static group => string.Concat(group.Select(LineOf))))
             {
-                if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: not Evaluated and var status })
+                if (await PeerQuestion.AskAsync(peer, notice, _time, CancellationToken.None, EndpointId) is { Status: var status } && IsFailure(status))
                     throw new QuestionException(status, "not_judged", "It reads neither PicoCustomers nor PicoEndpoints: configure all servers the same way.");
             }
 
@@ -139,6 +139,9 @@ internal sealed partial class RuleNotices
             return exception.Status == CannotEvaluate || exception.InnerException is StreamException { Error: StreamError.UnknownEndpoint };
         }
     }
+
+    // If neither server has resources, the rule is an agent's, and the other server has applied it to all that it watches.
+    private bool IsFailure(int status) => status != Evaluated && (status != CannotEvaluate || _streams.IsEnabled);
 
     [LoggerMessage(2633, LogLevel.Warning,
         "Server {Node} did not apply the changed access rules, or did not respond, so its clients' streams may remain open: {Reason}")]

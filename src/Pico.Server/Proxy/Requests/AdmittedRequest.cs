@@ -60,6 +60,9 @@ internal class AdmittedRequest(ClientContext context, ForwardedHop hop)
     /// <summary>Its client, as a later rule judges it. It has the address if the policy needs it, or a later one may.</summary>
     public AdmittedClient Client { get; set; }
 
+    /// <summary>True if it needs a <see cref="StreamWatch"/>. One without an end of its own always does, since its agent may narrow its access.</summary>
+    public bool NeedsWatch { get; set; }
+
     /// <summary>The client that a trusted proxy names. Null if it names none, or if neither a limit nor the agent needs it.</summary>
     public IPAddress? ForwardedFor { get; set; }
 

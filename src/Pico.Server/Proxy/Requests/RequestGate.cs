@@ -47,6 +47,7 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
 
         request.Verdict = Admission.Decide(facts, endpoints.Offline); // 4
         request.Client = facts.Admitted;
+        request.NeedsWatch = head.IsLong || access.Streams.NeedsWatch(request.Token.Token);
         if (request.Error != ProxyError.None)
             ReportRefusal(head, request, facts, isObserved);
         else if (head.Framing.Length > access.Limits.MaxBodySize)
@@ -155,7 +156,7 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         if (facts.LacksBaseDomain)
             facts.PortNeedsToken = facts.MayAskForLogin; // no token would help, but a proxy login names an endpoint
         facts.Pass = client.Pass;
-        if (facts.NeedsOrigin || access.Streams.IsEnabled)
+        if (facts.NeedsOrigin || access.Streams.IsEnabled || head.IsLong)
             facts.Origin = OriginOf(head, client, facts.JudgesOrigin);
     }
 

@@ -18,8 +18,12 @@ internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList
     public bool IsNarrowerThan(ClientTerms earlier) =>
         (earlier.IsPublic && !IsPublic)
         || (IsPrivate && !earlier.IsPrivate)
-        || (earlier.Rule.Networks is not [] && (AsksMoreTokensThan(earlier.Rule) || HasFewerAddressesThan(earlier.Rule)))
+        || IsNarrower(Rule, earlier.Rule)
         || (earlier.Clients ?? []).Any(item => !CustomerClients.Admit(Clients ?? [], item));
+
+    /// <summary>True if <paramref name="rule"/> could refuse a client that <paramref name="earlier"/> has admitted.</summary>
+    public static bool IsNarrower(AccessRule rule, AccessRule earlier) =>
+        earlier.Networks is not [] && (AsksMoreTokens(rule, earlier) || HasFewerAddresses(rule, earlier));
 
     private static bool IsWithin(IPNetwork inner, IPNetwork outer) =>
         inner.BaseAddress.AddressFamily == outer.BaseAddress.AddressFamily && outer.PrefixLength <= inner.PrefixLength && outer.Contains(inner.BaseAddress);
@@ -37,7 +41,9 @@ internal sealed record ClientTerms(AccessRule Rule, bool IsPublic, IReadOnlyList
         static BigInteger SizeOf(IPNetwork network) => BigInteger.One << (128 - network.PrefixLength);
     }
 
-    private bool AsksMoreTokensThan(AccessRule earlier) => Rule.NeedsToken && (!earlier.NeedsToken || (earlier.PassesPreflights && !Rule.PassesPreflights));
+    private static bool AsksMoreTokens(AccessRule rule, AccessRule earlier) =>
+        rule.NeedsToken && (!earlier.NeedsToken || (earlier.PassesPreflights && !rule.PassesPreflights));
 
-    private bool HasFewerAddressesThan(AccessRule earlier) => Rule.Networks is { } now && earlier.Networks?.All(network => IsCovered(network, now)) != true;
+    private static bool HasFewerAddresses(AccessRule rule, AccessRule earlier) =>
+        rule.Networks is { } now && earlier.Networks?.All(network => IsCovered(network, now)) != true;
 }

@@ -8,7 +8,8 @@ namespace Pico.Server.Upstreams.Access;
 
 /// <summary>
 /// The conditions that this node's records and PicoEndpoints set for one endpoint's open streams.
-/// Agents' settings and gossip are excluded, so that one misconfigured replica cannot disconnect every client. Has no side effects.
+/// Of the agents' settings, only the <c>access</c> of a stream's own agent counts, so that one misconfigured replica cannot disconnect every client.
+/// Has no side effects.
 /// </summary>
 internal sealed class StreamTerms(EndpointDeclaration declaration)
 {
@@ -61,6 +62,8 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
             return withdrawal;
         if (client?.Account is { } account && upstream?.NodeLists(account) == false)
             return Withdrawal.Of(AccessRefusal.Unlisted);
+        if (upstream is LocalUpstream local && IsRefusedBy(local.AgentAccess, endpointId, client))
+            return Withdrawal.ByAgent;
         return Withdrawal.Of(client?.FindRefusal(endpointId, Rule, isPrivate: upstream is not null && IsPrivate(upstream)));
     }
 
@@ -70,4 +73,18 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
 
     /// <summary>True if only the endpoint's own ports, and tokens that name it without a wildcard, may lead to <paramref name="upstream"/>.</summary>
     public bool IsPrivate(Upstream upstream) => IsDeclaredPrivate || (upstream.IsOfCustomer && Entry is not { IsPublic: true });
+
+    /// <summary>
+    /// The rule for another server's clients of <paramref name="upstreams"/>. That server cannot tell these agents apart, so their <c>access</c>
+    /// counts only if they agree.
+    /// </summary>
+    public AccessRule RuleFor(IEnumerable<Upstream> upstreams) =>
+        upstreams.OfType<LocalUpstream>().Select(static local => local.AgentAccess).Distinct().ToArray() is [{ Restricts: true } shared]
+            ? new EndpointPolicy { Access = shared }.Under(new() { Access = Rule }).Access
+            : Rule;
+
+    // The client of a relayed stream is authorized by its own server. A preflight is over at once, and a resource may have exempted it.
+    private static bool IsRefusedBy(AccessRule agentRule, string endpointId, AdmittedClient? client) => client is { } known
+        ? !known.IsPreflight && known.FindRefusal(endpointId, agentRule, isPrivate: false) != AccessRefusal.None
+        : agentRule.Networks is [];
 }

@@ -35,6 +35,9 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     public static readonly Withdrawal OtherAgent = new(
         EndCause.AccessWithdrawn, "a ServiceAccount can reach only the agents of the customer or workload cluster that owns the endpoint");
 
+    /// <summary>The stream's own agent has narrowed its <c>access</c>.</summary>
+    public static readonly Withdrawal ByAgent = new(EndCause.AccessWithdrawn, "its agent's access rule does not allow the client");
+
     /// <summary>The access rule narrowed, and the client's node did not answer the request to enforce it. A session can resume through another node.</summary>
     public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "its access rule was tightened, and the client's server is not responding");
 
