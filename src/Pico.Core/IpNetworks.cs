@@ -34,6 +34,14 @@ public static class IpNetworks
         return true;
     }
 
+    /// <summary>True if <paramref name="text"/> is an unambiguous address with a prefix length that drops some of its bits, such as <c>10.1.2.3/8</c>.</summary>
+    public static bool HasHostBits(string text)
+    {
+        if (!TryParse(text, out _, out var doubt) || doubt is null)
+            return false;
+        return TryParse(text.Split('/')[0], out _, out var ofAddress) && ofAddress is null;
+    }
+
     /// <summary>
     /// Returns an error if a host is an IPv4 address with a misleading leading zero; otherwise null.
     /// Such a number is octal, so <c>10.0.0.010</c> means 10.0.0.8. Forms such as <c>127.1</c> mislead nobody, and are allowed.

@@ -126,9 +126,8 @@ public sealed record AccessRule
         if (!IpNetworks.TryParse(text, out var network, out var doubt) || doubt is null)
             return null;
         var shortest = network.BaseAddress.AddressFamily == AddressFamily.InterNetwork ? ShortestIpv4Prefix : ShortestIpv6Prefix;
-        var isAddressPlain = IpNetworks.TryParse(text.Split('/')[0], out _, out var ofAddress) && ofAddress is null;
         var isPrivate = network.BaseAddress.IsIPv6UniqueLocal && network.PrefixLength >= UniqueLocalPrefix;
-        return isAddressPlain && (isPrivate || network.PrefixLength >= shortest) ? null : doubt;
+        return IpNetworks.HasHostBits(text) && (isPrivate || network.PrefixLength >= shortest) ? null : doubt;
     }
 
     private static string[] Parts(string text) =>

@@ -29,10 +29,10 @@ public static class OptionTypes
         new TextType("address", Address.Allowed + ", or '' to disable", t => t.Length == 0 || BindAddress.TryParse(t, out _));
 
     /// <summary>A network in CIDR notation, or one address.</summary>
-    /// <remarks>A mistyped one, such as 203.0.113.7/3, would admit or trust strangers, so any doubt refuses it.</remarks>
-    public static OptionType<string> Network(string examples = "10.0.0.0/8 or fd00::/8") => new TextType(
-        "network", $"a network without host bits, such as {examples}, or one address",
-        static text => IpNetworks.TryParse(text, out _, out var doubt) && doubt is null);
+    /// <remarks>Host bits are refused, since 203.0.113.7/3 in place of /32 would trust strangers.</remarks>
+    public static OptionType<string> Network { get; } = new TextType(
+        "network", "a network without host bits, such as 10.0.0.0/8 or fd00::/8, or one address",
+        static text => IpNetworks.TryParse(text, out _, out _) && !IpNetworks.HasHostBits(text));
 
     /// <summary>A file that exists.</summary>
     public static OptionType<string> ExistingFile { get; } = new FileType();

@@ -32,11 +32,20 @@ internal sealed class AnonymousRule
     /// <summary>True if that option lists every address.</summary>
     public bool AdmitsAll { get; }
 
+    /// <summary>True if that option lists any network.</summary>
+    public bool AddsNetworks => _allowed.Length > 0;
+
     /// <summary>Defines that option for <paramref name="port"/>. <paramref name="what"/> completes "Networks that may".</summary>
     public static OptionSet<T> Define<T>(string port, string what, Func<T, IReadOnlyList<string>> get, Action<T, IReadOnlyList<string>> set)
-        where T : class, new() => new OptionSet<T>().Add(
-            OptionOf(port), OptionTypes.List(OptionTypes.Network("203.0.113.0/24 or 2001:db8::/32")), get, set,
+        where T : class, new()
+    {
+        // A mistyped network, such as 203.0.113.7/3, would admit strangers.
+        var network = OptionTypes.Matching(
+            "network", "a network without host bits, such as 203.0.113.0/24 or 2001:db8::/32, or one address", static text => Parse(text) is not null);
+        return new OptionSet<T>().Add(
+            OptionOf(port), OptionTypes.List(network), get, set,
             $"Networks that may {what} without a credential, besides this host and private networks. 0.0.0.0/0,::/0 allows everyone.");
+    }
 
     /// <summary>True if a client from <paramref name="origin"/> needs no credential. Allocates nothing for private addresses.</summary>
     public bool Admits(in ClientOrigin origin) => AdmitsAll || origin.Passes(this, static (rule, address) => rule.Admits(address));

@@ -45,7 +45,7 @@ internal static class ProxyDefinitions
             "Domains under which the host ID.DOMAIN names endpoint ID, and reaches no other without a token. At any other host, x-pico-endpoint selects "
             + "the endpoint. If unset, HTTP uses 'localhost', and TLS passthrough accepts any domain.")
         .Add(
-            "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network()), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
+            "proxy.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks whose X-Forwarded-* and Forwarded headers are trusted and passed on. From other senders, these headers are replaced.")
         .Add(
             "proxy.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,

@@ -15,7 +15,7 @@ internal static class UpstreamDefinitions
             "upstream.bind-addr", OptionTypes.Address, o => o.BindAddress, (o, v) => o.BindAddress = v,
             "Address that agents connect to. Expose it only to agents.")
         .Add(
-            "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network()), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
+            "upstream.trusted-proxies", OptionTypes.List(OptionTypes.Network), o => o.TrustedProxies, (o, v) => o.TrustedProxies = v,
             "Networks trusted to report agent addresses (X-Forwarded-For or Forwarded).")
         .Add(
             "upstream.proxy-protocol", OptionTypes.Switch, o => o.ProxyProtocol, (o, v) => o.ProxyProtocol = v,

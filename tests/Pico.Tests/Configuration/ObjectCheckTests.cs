@@ -10,7 +10,7 @@ public sealed class ObjectCheckTests
     private static readonly OptionSet<Sample> Definitions = new OptionSet<Sample>()
         .Add("count", OptionTypes.Number(1, 10), s => s.Count, (s, v) => s.Count = v, "…")
         .Add("wait", OptionTypes.Duration(TimeSpan.FromSeconds(1), zero: "for ever"), s => s.Wait, (s, v) => s.Wait = v, "…")
-        .Add("networks", OptionTypes.List(OptionTypes.Network()), s => s.Networks, (s, v) => s.Networks = v, "…")
+        .Add("networks", OptionTypes.List(OptionTypes.Network), s => s.Networks, (s, v) => s.Networks = v, "…")
         .Add("day", OptionTypes.Choice<DayOfWeek>(("monday", DayOfWeek.Monday)), s => s.Day, (s, v) => s.Day = v, "…")
         .Add("password", OptionTypes.Matching("text", "eight characters", t => t.Length == 8), s => s.Password, (s, v) => s.Password = v, "…", secret: true)
         .Add("file", OptionTypes.ExistingFile, s => s.File, (s, v) => s.File = v, "…");

@@ -12,14 +12,16 @@ namespace Pico.Server.Proxy.Connections;
 /// Replaces a load balancer's address with the agent's own on the upstream port, before status, logs and limits read it.
 /// This port has its own trusted proxies, since agents often take a different route than clients.
 /// </summary>
-internal sealed class AgentBalancers
+internal sealed partial class AgentBalancers
 {
     private readonly TrustedNetworks _trusted;
 
-    /// <summary>Reads <c>upstream.trusted-proxies</c>.</summary>
+    /// <summary>Reads <c>upstream.trusted-proxies</c>, and warns of a network that may be mistyped.</summary>
     public AgentBalancers(UpstreamOptions options, ProxyOptions proxy, TimeProvider time, ILogger<ProxyProtocolMiddleware> logger)
     {
         _trusted = new TrustedNetworks(options.TrustedProxies);
+        foreach (var doubt in _trusted.Doubts)
+            LogMistyped(logger, doubt);
         Header = options.ProxyProtocol ? new ProxyProtocolMiddleware(proxy, _trusted, time, logger) : null;
     }
 
@@ -47,4 +49,7 @@ internal sealed class AgentBalancers
             (context.Connection.RemoteIpAddress, context.Connection.RemotePort) = (agent, 0);
         return next(context);
     }
+
+    [LoggerMessage(2139, LogLevel.Warning, "upstream.trusted-proxies may be mistyped. {Doubt}.")]
+    private static partial void LogMistyped(ILogger logger, string doubt);
 }

@@ -14,7 +14,7 @@ internal sealed class SampleOptions
         .Add("group.inner.count", OptionTypes.Number(1, 10), o => o.Count, (o, v) => o.Count = v, "How many.")
         .Add("enabled", OptionTypes.Switch, o => o.Enabled, (o, v) => o.Enabled = v, "Whether.")
         .Add("color", OptionTypes.Choice<ConsoleColor>(("red", ConsoleColor.Red), ("blue", ConsoleColor.Blue)), o => o.Color, (o, v) => o.Color = v, "Which.")
-        .Add("networks", OptionTypes.List(OptionTypes.Network()), o => o.Networks, (o, v) => o.Networks = v, "From where.")
+        .Add("networks", OptionTypes.List(OptionTypes.Network), o => o.Networks, (o, v) => o.Networks = v, "From where.")
         .Add("password", OptionTypes.Matching("password", "8 characters or more", t => t.Length >= 8), o => o.Password, (o, v) => o.Password = v, "A secret.", secret: true)
         .Rule("enabled", o => o.Enabled && o.Password.Length == 0 ? "needs a password" : null);
 

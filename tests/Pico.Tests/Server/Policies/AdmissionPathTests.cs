@@ -3,6 +3,8 @@ using System.Net;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging;
+using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 using Pico.Tunnel;
@@ -95,6 +97,20 @@ public sealed class AdmissionPathTests
 
         await site.AgentLog.WaitForAsync("'web' allows all of 127.0.0.0/8", Site.Patience);
         Assert.Equal(200, (await site.AskAsync("GET web")).Status);
+    }
+
+    [Fact]
+    public async Task TrustedProxies_InAnOddNotation_AreKeptWithAWarning()
+    {
+        using var log = new RecordingLogger();
+
+        await using var server = await TestServer.StartAsync(o => o.Proxy.TrustedProxies = ["127/8", "10.0.0.0/8", "::ffff:10.0.0.9"], log);
+
+        var warnings = log.Messages.Where(m => m.Level == LogLevel.Warning && m.Message.Contains("trusted-proxies", StringComparison.Ordinal));
+        Assert.Collection(
+            warnings,
+            m => Assert.Contains("127/8 is interpreted as 0.0.0.0/8", m.Message, StringComparison.Ordinal),
+            m => Assert.Contains("write it as IPv4, such as 10.0.0.9", m.Message, StringComparison.Ordinal));
     }
 
     [Theory(Timeout = 120_000)]
