@@ -119,7 +119,8 @@ public sealed partial class PicoServer : IAsyncDisposable
         }
 
         _app.Services.GetRequiredService<PortAdmission>().CheckLimit();
-        LogStarted(_app.Services.GetRequiredService<NodeIdentity>().Id, ProxyAddress, UpstreamAddress, AdminAddress);
+        var anonymous = new AnonymousAudience(_options, _app.Services.GetRequiredService<AuthGates>()).Describe(ProxyAddress, UpstreamAddress, AdminAddress);
+        LogStarted(_app.Services.GetRequiredService<NodeIdentity>().Id, ProxyAddress, UpstreamAddress, AdminAddress, anonymous);
     }
 
     /// <summary>
@@ -166,8 +167,9 @@ public sealed partial class PicoServer : IAsyncDisposable
         return ServerComposition.Build(options, new Listeners(options.BindAddresses), NullLoggerFactory.Instance, TimeProvider.System);
     }
 
-    [LoggerMessage(2001, LogLevel.Information, "Server {NodeId} listens for clients on {Proxy}, agents on {Upstream} and admin requests on {Admin}.")]
-    private partial void LogStarted(string nodeId, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin);
+    [LoggerMessage(2001, LogLevel.Information,
+        "Server {NodeId} listens for clients on {Proxy}, agents on {Upstream} and admin requests on {Admin}. Without a credential, it admits {Anonymous}.")]
+    private partial void LogStarted(string nodeId, IPEndPoint proxy, IPEndPoint upstream, IPEndPoint admin, string anonymous);
 
     [LoggerMessage(2002, LogLevel.Information, "The server has stopped: {How}. Long-lived connections closed: {InUse} active, {Idle} idle.")]
     private partial void LogStopped(string how, int inUse, int idle);

@@ -1,11 +1,12 @@
 using Pico.Server.Admin.Status;
+using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
 
 namespace Pico.Tests.Server.Hosting.Ports;
 
-/// <summary>Whatever says that a dedicated port is open also says to whom.</summary>
+/// <summary>Whatever says that a port is open also says to whom.</summary>
 public sealed class PortAudienceTests
 {
     [Theory(Timeout = 120_000)]
@@ -34,5 +35,26 @@ public sealed class PortAudienceTests
         Assert.Equal(policy == "", settings.Contains(new("forward", "admits only private networks", "proxy.allow-unauthenticated-from")));
         if (policy == "")
             await log.WaitForAsync($"Unless the endpoint has an access rule, it admits {explained}.", Site.Patience);
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData("127.0.0.1:0", "", "clients from this host; agents from this host; admin requests from this host")]
+    [InlineData("0.0.0.0:0", "", "HTTP clients from anywhere; TCP clients from private networks; agents from private networks; admin requests from this host")]
+    [InlineData("0.0.0.0:0", "203.0.113.0/24", "agents from private networks and upstream.allow-unauthenticated-from; admin requests from this host")]
+    [InlineData("0.0.0.0:0", "0.0.0.0/0,::/0", "agents from anywhere; admin requests from this host")]
+    public async Task StartLine_SaysWhomTheServerAdmitsWithoutACredential(string bound, string allowed, string admitted)
+    {
+        using var log = new RecordingLogger();
+
+        await using var server = await TestServer.StartAsync(Configure, log);
+
+        await log.WaitForAsync($"Without a credential, it admits {admitted}.", Site.Patience);
+
+        void Configure(ServerOptions options)
+        {
+            (options.Proxy.BindAddress, options.Upstream.BindAddress) = (bound, bound);
+            if (allowed.Length > 0)
+                (options.Upstream.AllowUnauthenticatedFrom, options.Proxy.Auth.Secret) = (allowed.Split(','), TokenMint.Secret);
+        }
     }
 }
