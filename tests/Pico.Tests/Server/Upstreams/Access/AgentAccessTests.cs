@@ -2,13 +2,15 @@ using System.Text;
 using System.Threading.Channels;
 using Pico.Server.Upstreams.Access;
 using Pico.Tests.Fixtures.Agent;
+using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Server;
+using Pico.Tunnel;
 using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Upstreams.Access;
 
-/// <summary>An agent's narrower <c>access</c> closes those of its own connections that it no longer admits, on servers without any resources.</summary>
+/// <summary>An agent's narrower <c>access</c> closes those of its own connections that it no longer admits, also on servers without resources.</summary>
 public sealed class AgentAccessTests
 {
     private uint _registrations;
@@ -79,6 +81,29 @@ public sealed class AgentAccessTests
 
         await AssertClosedAsync(ofAgent);
         await AssertClosedAsync(ofOther);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task Connection_ToAWorkloadCluster_OutlastsAnInvalidPicoEndpoint_AndIsClosedByAValidRule(int clientsServer)
+    {
+        var (clusters, key) = (new TestClusters(), new Accounts("store"));
+        clusters.Apply("store", ItemScene.SpecOf("namespaces: {shop: [db]}", key.Jwks));
+        await using var cluster = await TestCluster.StartAsync(clientsServer + 1, o => o.Upstream.Auth.WorkloadClusterSource = clusters);
+        var token = key.Token(PacedClock.Shared.GetUtcNow(), "shop");
+        await using var agent = await TestAgent.ConnectAsync(cluster[0], token: token, serve: TestAgent.EchoAsync);
+        await RegisterAsync(agent, "access=127.0.0.0/8");
+        await cluster.KnowAsync("db", 1);
+        await using var client = await TestAgent.ConnectAsync(cluster[clientsServer].Server.ProxyAddress, path: "/pico/v1/forward");
+        var stream = await OpenAsync(client);
+
+        await ChangeAsync(cluster[0], agent, "access=nobody");
+
+        await stream.EchoAsync();
+        await Assert.ThrowsAsync<StreamException>(() => OpenAsync(client));
+        await RegisterAsync(agent, "access=192.0.2.0/24");
+        await AssertClosedAsync(stream);
     }
 
     [Theory(Timeout = 180_000)]
