@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using Pico.Core;
 
 namespace Pico.Server.Observing.AccessLogs;
 
@@ -91,14 +93,35 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
 
     private void Add(JsonEncodedText name, string value)
     {
-        if (value.Length > 0)
-            _json.WriteString(name, value);
+        if (value.Length == 0)
+            return;
+        _json.WritePropertyName(name);
+        WriteValue(value);
     }
 
     private void Add(JsonEncodedText name, ReadOnlySpan<byte> value)
     {
-        if (!value.IsEmpty)
-            _json.WriteString(name, value);
+        if (value.IsEmpty)
+            return;
+        _json.WritePropertyName(name);
+        WriteValue(value);
+    }
+
+    private void WriteValue(ReadOnlySpan<byte> value)
+    {
+        if (Ascii.IsValid(value))
+            _json.WriteStringValue(value);
+        else
+            WriteValue(Encoding.UTF8.GetString(value));
+    }
+
+    // The writer's relaxed encoder passes characters that reverse a terminal's text, or are invisible. The default encoder escapes them.
+    private void WriteValue(string value)
+    {
+        if (PrintableText.Of(value) == value)
+            _json.WriteStringValue(value);
+        else
+            _json.WriteStringValue(JsonEncodedText.Encode(Encoding.UTF8.GetBytes(value)));
     }
 
     private void AddTime(JsonEncodedText name, double milliseconds)
@@ -119,7 +142,8 @@ internal sealed class JsonAccessLine(AccessLogOptions options, string nodeId, lo
             if (!begun)
                 _json.WriteStartObject(name);
             begun = true;
-            _json.WriteString(Names(isResponse)[kept.Header], Count(entry.Headers[i..], kept) == 1 ? Value(entry, kept) : Join(entry, kept));
+            _json.WritePropertyName(Names(isResponse)[kept.Header]);
+            WriteValue(Count(entry.Headers[i..], kept) == 1 ? Value(entry, kept) : Join(entry, kept));
         }
 
         if (begun)

@@ -62,6 +62,21 @@ public sealed class AccessLogTests
             Assert.All(lines, line => Assert.DoesNotContain(line, c => c is < ' ' or > '~'));
     }
 
+    [Theory]
+    [InlineData("a\u202Eb", @"a\u202Eb")]
+    [InlineData("a\u2066b\u200B", @"a\u2066b\u200B")]
+    [InlineData("José's & co", "José's & co")]
+    public void JsonEntry_EscapesHiddenCharacters_AndKeepsOtherTextReadable(string text, string written)
+    {
+        using var observed = Observed.Create();
+
+        Submit(observed, "/", entry => (entry.UserAgent, entry.Subject) = (entry.Keep(Encoding.UTF8.GetBytes(text)), text));
+
+        var line = Assert.Single(observed.Lines());
+        Assert.Contains($"\"subject\":\"{written}\"", line, StringComparison.Ordinal);
+        Assert.Contains($"\"userAgent\":\"{written}\"", line, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void TextEntry_SaysWhatWasAsked()
     {
