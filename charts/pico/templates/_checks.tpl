@@ -84,6 +84,61 @@
 {{- end -}}
 {{- end -}}
 
+{{/* Fails if a value of auth would restrict a port, and has no effect. */}}
+{{- define "pico.checkAuth" -}}
+{{- /* These ports also check their revocation list for customers, and for clients that are ServiceAccounts. */ -}}
+{{- $others := dict "upstream" (include "pico.servicePorts" .) "proxy" (include "pico.clientAudience" .) -}}
+{{- range $port, $who := dict "upstream" "agents" "proxy" "clients" "admin" "operators" -}}
+{{- $auth := get $.Values.auth $who -}}
+{{- if and (not $auth.keysSecret) (or $auth.secretEntries $auth.publicKeyEntries $auth.jwksEntry) -}}
+{{- fail (printf "auth.%s lists entries, but no keysSecret, so the %s port would not get these keys: set auth.%s.keysSecret" $who $port $who) -}}
+{{- end -}}
+{{- $hasEntries := regexMatch `(?m)^\s*[^#\s]` (join "\n" (default list $auth.revoked)) -}}
+{{- $verifies := or (include "pico.hasTokens" (dict "root" $ "port" $port)) (get $others $port) -}}
+{{- if and $hasEntries (not $verifies) -}}
+{{- fail (printf "auth.%s.revoked has no effect, because the %s port asks for no token: set auth.%s.keysSecret, or remove the entries" $who $port $who) -}}
+{{- end -}}
+{{- end -}}
+{{- if and (eq .Values.auth.serviceAccounts.policy "prefix") (not (include "pico.server.hasAccounts" .)) -}}
+{{- fail "auth.serviceAccounts.policy has no effect, because the servers verify no ServiceAccounts: set auth.serviceAccounts.enabled to true" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Fails if a release without servers has values that only servers enforce. */}}
+{{- define "pico.checkNoAuth" -}}
+{{- $ignored := list -}}
+{{- if .Values.auth.issuers }}{{ $ignored = append $ignored "auth.issuers" }}{{ end -}}
+{{- if eq .Values.auth.serviceAccounts.policy "prefix" }}{{ $ignored = append $ignored "auth.serviceAccounts.policy" }}{{ end -}}
+{{- range $who, $auth := pick .Values.auth "agents" "clients" "operators" -}}
+{{- if or $auth.keysSecret $auth.revoked }}{{ $ignored = append $ignored (print "auth." $who) }}{{ end -}}
+{{- end -}}
+{{- with $ignored -}}
+{{- fail (printf "these values have no effect without servers: %s. Set them in the server cluster instead" (join ", " .)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Fails if a list of peers would not be enforced as it is written: dict policy (the value networkPolicy), names. */}}
+{{- define "pico.checkPeers" -}}
+{{- range $name := .names -}}
+{{- $peers := get $.policy $name | default list -}}
+{{- if and $peers (not $.policy.enabled) -}}
+{{- fail (printf "networkPolicy.%s is set, but would not be enforced: set networkPolicy.enabled to true" $name) -}}
+{{- end -}}
+{{- $unknown := list -}}
+{{- range $peer := $peers -}}
+{{- $unknown = concat $unknown (keys (omit $peer "podSelector" "namespaceSelector" "ipBlock")) -}}
+{{- range $key, $value := pick $peer "podSelector" "namespaceSelector" "ipBlock" -}}
+{{- if kindIs "map" $value -}}
+{{- $unknown = concat $unknown (keys (ternary (omit $value "cidr" "except") (omit $value "matchLabels" "matchExpressions") (eq $key "ipBlock"))) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- with sortAlpha $unknown | uniq | join ", " -}}
+{{- fail (printf "networkPolicy.%s has the unknown key %s. Kubernetes would drop it, and an empty selector matches everything: correct it" $name .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "pico.checkValues" -}}
 {{- if include "pico.hasServers" . -}}
 {{- include "pico.checkServerValues" . -}}
@@ -91,6 +146,9 @@
 {{- fail "server.enabled and controller.enabled are both false, so nothing would run: enable at least one" -}}
 {{- else if not .Values.injector.agent.server -}}
 {{- fail "server.enabled is false, so injector.agent.server is required: set it to your servers' URL, such as wss://agents.example.com" -}}
+{{- else -}}
+{{- include "pico.checkNoAuth" . -}}
+{{- include "pico.checkPeers" (dict "policy" .Values.networkPolicy "names" (list "adminFrom")) -}}
 {{- end -}}
 {{- if and .Values.controller.enabled .Values.injector.enabled -}}
 {{- include "pico.checkPorts" (dict "name" "controller.ports.%s" "ports" .Values.controller.ports) -}}
@@ -160,9 +218,8 @@
 {{- end -}}
 {{- include "pico.checkPublishedPorts" . -}}
 {{- include "pico.checkPublishedHosts" . -}}
-{{- if and .Values.networkPolicy.remoteFrom (not .Values.networkPolicy.enabled) -}}
-{{- fail "networkPolicy.remoteFrom is set, but would not be enforced: set networkPolicy.enabled to true" -}}
-{{- end -}}
+{{- include "pico.checkAuth" . -}}
+{{- include "pico.checkPeers" (dict "policy" .Values.networkPolicy "names" (list "proxyFrom" "upstreamFrom" "adminFrom" "remoteFrom")) -}}
 {{- with $server.autoscaling -}}
 {{- if and (not .enabled) (eq (int $server.replicas) 0) -}}
 {{- fail "server.replicas is 0 and server.autoscaling.enabled is false, so no server would run: set at least 1 replica" -}}

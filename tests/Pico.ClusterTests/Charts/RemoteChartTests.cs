@@ -29,8 +29,10 @@ public sealed class RemoteChartTests
     [Fact]
     public async Task RevokedTokens_ChangeTheirConfigMap_ButNotTheServersPods()
     {
-        var before = Rendering.Parse((await Helm.TryAsync("{}")).Succeeded().Text);
-        var after = Rendering.Parse((await Helm.TryAsync("auth: {agents: {revoked: [acme, 'sha256:00']}, operators: {revoked: [eve]}}")).Succeeded().Text);
+        const string Keys = "server: {config: {admin.auth.jwks-url: 'https://example.com/keys'}}\n";
+        const string Revoked = "auth: {agents: {revoked: [acme, 'sha256:00']}, operators: {revoked: [eve]}}";
+        var before = Rendering.Parse((await Helm.TryAsync(Keys)).Succeeded().Text);
+        var after = Rendering.Parse((await Helm.TryAsync(Keys + Revoked)).Succeeded().Text);
 
         Assert.Equal("""{"agents":"acme\nsha256:00","clients":"","operators":"eve"}""", after.Get("ConfigMap", "pico-revoked").Json["data"]!.ToJsonString());
         Assert.Equal(before.Get("Deployment", "pico-server").Json.ToJsonString(), after.Get("Deployment", "pico-server").Json.ToJsonString());

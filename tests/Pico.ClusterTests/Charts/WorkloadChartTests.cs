@@ -122,7 +122,6 @@ public sealed class WorkloadChartTests
     [Theory]
     [InlineData("injector.agent.config.http-proxy=http://ann:hunter2@proxy:3128", "can see the password")]
     [InlineData("injector.agent.server=ws://agents.example.com", "unencrypted")]
-    [InlineData("auth.agents.revoked={edge/shop/web}", "no effect without servers: auth.agents.")]
     public async Task Notes_WithoutServers_WarnOfUnsafeValues_AndNameNoLocalServer(string value, string warning)
     {
         var notes = Helm.Unwrapped(await Helm.NotesAsync("{}", [.. WithoutServers, "--set", value]));

@@ -16,7 +16,7 @@ public sealed class LostProtectionTests(PicoRelease pico)
           config: {upstream.tls.client-ca-file: /ca.pem}
           extraEnv: [{name: PICO_ADMIN_AUTH_SECRET, valueFrom: {secretKeyRef: {name: a, key: a}}}]
           priorityClassName: high
-        auth: {clients: {revoked: ['jobs/sync # left in May', '"b #1"', '# a comment']}}
+        auth: {clients: {keysSecret: a, jwksEntry: a, revoked: ['jobs/sync # left in May', '"b #1"', '# a comment']}}
         controller: {tolerations: [{key: edge, operator: Exists}]}
         networkPolicy: {enabled: true, remoteFrom: [{podSelector: {}}], egress: {enabled: true}}
         """;
