@@ -58,9 +58,10 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
     internal BackgroundProcess StartAgent(string token, params IEnumerable<string> endpoints) =>
         Start($"pico-agent agent --server {Upstream} --token-file {_folder.Write($"{Guid.NewGuid():N}.token", token)} --endpoints '{string.Join(',', endpoints)}'");
 
-    /// <summary>Invites a customer with the page's command, and with more endpoints than its database. Its file is then CUSTOMER.yaml.</summary>
+    /// <summary>Invites a customer with the page's command, for <see cref="Tenant"/> and with more endpoints. Its file is then CUSTOMER.yaml.</summary>
     internal Task InviteAsync(string customer, params IEnumerable<string> endpoints) => ShellAsync(
         Page.Command("pico invite acme db/tcp://localhost:5432 --server", customer)
+            .Replace("--from shop", $"--from {Tenant.Name}", StringComparison.Ordinal)
             .Replace(" --server", $" {string.Join(' ', endpoints.Select(e => $"'{e}'"))} --server", StringComparison.Ordinal));
 
     /// <summary>Starts an agent with the file of an invitation. After <paramref name="edit"/>, it gets this scene's addresses.</summary>

@@ -13,9 +13,9 @@ public sealed partial class RemoteServiceTests
         await scene.StartAsync();
         await using var home = await TestNamespace.CreateAsync(scene.Release);
         var hooli = new CustomerCluster(scene, home, "hooli");
-        // Pods reach the tests' database only through another customer's Service.
+        // Pods reach the tests' database only through another customer's Service. That of acme admits only one namespace.
         await scene.ShellAsync(
-            $"pico invite hooli db/tcp://acme-db.{Home}:5432 --server {scene.Upstream} --from '*' --for kubernetes --image {Images.Agent}"
+            $"pico invite hooli db/tcp://globex-db.{Home}:5432 --server {scene.Upstream} --from '*' --for kubernetes --image {Images.Agent}"
                 + " | kubectl apply --filename -");
         await hooli.ShellAsync($"kubectl label namespace {home.Name} pod-security.kubernetes.io/enforce=restricted");
         var (install, status) = (await hooli.CommandAsync("Install"), await hooli.CommandAsync("Status"));
