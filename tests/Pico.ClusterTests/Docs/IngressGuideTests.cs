@@ -48,22 +48,29 @@ public sealed class IngressGuideTests(PicoRelease pico)
     ];
 
     [Fact]
-    public async Task Guide_WithTraefik_OpensOnlyTheListedEndpoint_ToRequestsWebSocketsAndLongUploads()
+    public Task Guide_WithTraefik_OpensOnlyTheListedEndpoint_ToRequestsWebSocketsAndLongUploads() => PublishAsync(isLastRelease: false);
+
+    [Fact]
+    public Task Installation_OfTheLastRelease_UpgradesWithTheSameValues_AndLosesNoRequest() => PublishAsync(isLastRelease: true);
+
+    private async Task PublishAsync(bool isLastRelease)
     {
         if (!Traefik.IsInstalled)
             throw Tool.Lacking("Traefik is not installed: tests/tools cluster");
         var kubectl = await pico.ClusterWithoutItAsync();
         try
         {
-            await pico.InstallAsync(SmallValues);
-            await using var shop = await pico.CreateNamespaceAsync();
+            await (isLastRelease ? pico.InstallReleasedAsync(SmallValues) : pico.InstallAsync(SmallValues));
+            await using var shop = await TestNamespace.CreateAsync(pico);
             await DeployAsync(shop);
             await using var traefik = StartTraefik(kubectl);
+            using var folder = new TempFolder();
+            await using var terminal = await OpenTerminalAsync(kubectl, isLastRelease ? [await GuideUpgrade.UseLastReleaseAsync(folder)] : []);
 
-            await FollowGuideAsync(shop, traefik);
+            await FollowGuideAsync(terminal, traefik);
             // Publishing has replaced the server. The old one would end the upload with its grace period.
             await traefik.WaitUntilAsync("the old server is gone", async _ => (await kubectl.ListAsync(PicoRelease.Namespace, PicoRelease.ServerPods)).Count() == 1);
-            await UseLongConnectionsAsync(kubectl);
+            await (isLastRelease ? GuideUpgrade.AssertLosslessAsync(pico, Guide, servers: 1, terminal.RunAsync) : UseLongConnectionsAsync(kubectl));
         }
         finally
         {
@@ -124,13 +131,17 @@ public sealed class IngressGuideTests(PicoRelease pico)
         // With KUBERNETES_SERVICE_HOST, as on a CI runner in a pod, Traefik would ignore KUBECONFIG.
         new Dictionary<string, string>(kubectl.Environment) { ["NO_PROXY"] = "*", ["KUBERNETES_SERVICE_HOST"] = "" });
 
-    private async Task FollowGuideAsync(TestNamespace shop, BackgroundProcess traefik)
-    {
-        await using var terminal = await Terminal.OpenAsync(
-            pico,
-            ("10.42.0.0/16", $"{await FindOwnAddressAsync(shop.Kubectl)}"),
+    private async Task<Terminal> OpenTerminalAsync(Kubectl kubectl, (string Shown, string Here)[] standIns) => await Terminal.OpenAsync(
+        pico,
+        [
+            ("10.42.0.0/16", $"{await FindOwnAddressAsync(kubectl)}"),
             ("className: traefik", $"className: {IngressClass}"),
-            ("$INGRESS", $"127.0.0.1:{_port}"));
+            ("$INGRESS", $"127.0.0.1:{_port}"),
+            .. standIns,
+        ]);
+
+    private static async Task FollowGuideAsync(Terminal terminal, BackgroundProcess traefik)
+    {
         foreach (var command in Requirements)
             await terminal.RunAsync(command);
         await terminal.SaveFilesAsync(Guide);

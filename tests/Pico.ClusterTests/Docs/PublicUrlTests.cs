@@ -16,11 +16,16 @@ public sealed class PublicUrlTests(PicoRelease pico)
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task EveryCommand_FromTheChartToAWebhook_WorksAsItIsWritten()
+    public Task EveryCommand_FromTheChartToAWebhook_WorksAsItIsWritten() => FollowGuideAsync(isLastRelease: false);
+
+    [Fact]
+    public Task Installation_OfTheLastRelease_UpgradesWithTheSameValues_AndLosesNoRequest() => FollowGuideAsync(isLastRelease: true);
+
+    private async Task FollowGuideAsync(bool isLastRelease)
     {
         var kubectl = await pico.ClusterWithoutItAsync();
         await DeleteLeftoversAsync(kubectl);
-        await pico.InstallAsync();
+        await (isLastRelease ? pico.InstallReleasedAsync() : pico.InstallAsync());
         using var folder = new TempFolder();
         foreach (var (name, text) in DocumentedCommand.FilesOf(Guide))
             folder.Write(name, text);
@@ -28,7 +33,7 @@ public sealed class PublicUrlTests(PicoRelease pico)
         // The guide's own upgrade applies values.yaml too, so that of the production page is left out.
         var certificates = DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.StartsWith("helm ", StringComparison.Ordinal));
         var environment = new Dictionary<string, string>(kubectl.Environment) { ["PATH"] = ProgramFolder.Fill(folder.File("programs")) };
-        var standIns = FindStandIns();
+        (string Shown, string Here)[] standIns = isLastRelease ? [await GuideUpgrade.UseLastReleaseAsync(folder), .. FindStandIns()] : FindStandIns();
         var exports = "";
         var answers = new List<string>();
         var staying = new List<BackgroundProcess>();
@@ -48,6 +53,8 @@ public sealed class PublicUrlTests(PicoRelease pico)
             }
 
             Assert.Equal(["200", "401", "200"], answers);
+            if (isLastRelease)
+                await GuideUpgrade.AssertLosslessAsync(pico, Guide, servers: 3, command => RunAsync(command.Text));
         }
         finally
         {

@@ -12,7 +12,7 @@ using static Pico.Tests.Fixtures.Server.PortClients;
 namespace Pico.Tests.Server.Auth.Revocation;
 
 /// <summary>A key's fingerprint in a revocation list closes all that the key began. Removing the key, as a rotation does, closes no client.</summary>
-public sealed class RevokedKeyTests(ITestOutputHelper output) : IDisposable
+public sealed class RevokedKeyTests : IDisposable
 {
     private static readonly string Old = TokenMint.Es256Key + "\n";
     private static readonly string Next = TokenMint.Curves["ES384"].ExportSubjectPublicKeyInfoPem() + "\n";
@@ -23,11 +23,13 @@ public sealed class RevokedKeyTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact(Timeout = 180_000)]
-    public async Task Rotation_CutsNoWebSocket_AndRevokingTheOldKeyClosesOnlyItsOwn()
+    [Theory(Timeout = 180_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Rotation_CutsNoWebSocket_AndRevokingTheOldKeyClosesOnlyItsOwn_Within2Seconds(bool isMounted)
     {
         await using var site = await Site.StartAsync(configure: o =>
-            (o.Proxy.Auth.PublicKeyFiles, o.Proxy.Auth.RevokedFile) = ([Replace("keys.pem", Old)], Replace("revoked", "")));
+            (o.Proxy.Auth.PublicKeyFiles, o.Proxy.Auth.RevokedFile) = ([Replace("keys.pem", Old)], WriteList("", isMounted)));
         await site.AddAgentAsync("web", await site.AddServiceAsync(before: EchoAsync));
         using var ofOld = await ConnectAsync(site, _ofOld);
 
@@ -40,10 +42,10 @@ public sealed class RevokedKeyTests(ITestOutputHelper output) : IDisposable
 
         var line = await InspectAsync(_ofOld, Old);
         var began = PacedClock.Shared.GetTimestamp();
-        Replace("revoked", line);
+        WriteList(line, isMounted);
 
         await Assert.ThrowsAsync<WebSocketException>(async () => await ofOld.ReceiveAsync(Memory<byte>.Empty, Stop));
-        output.WriteLine($"Closed after {PacedClock.Shared.GetElapsedTime(began).TotalMilliseconds:0} ms.");
+        Assert.InRange(PacedClock.Shared.GetElapsedTime(began), TimeSpan.Zero, TimeSpan.FromSeconds(2));
         await PingAsync(ofNext);
     }
 
@@ -114,6 +116,27 @@ public sealed class RevokedKeyTests(ITestOutputHelper output) : IDisposable
     {
         var printed = await CommandLine.RunAsync("token", "inspect", "--file", _folder.Write("token", token), "--key", _folder.Write("inspected", keys));
         return printed.Out.Split('\n').Single(line => line.StartsWith("signing key", StringComparison.Ordinal));
+    }
+
+    // The kubelet writes a new folder, and points the link ..data at it. The list's own link never changes.
+    private string WriteList(string text, bool isMounted)
+    {
+        var folder = Directory.CreateDirectory(_folder.File("lists")).FullName;
+        var (list, data) = (Path.Combine(folder, "revoked"), Path.Combine(folder, "..data"));
+        if (!isMounted)
+        {
+            File.WriteAllText(list, text);
+            return list;
+        }
+
+        var version = Directory.CreateDirectory(Path.Combine(folder, $"..{Guid.NewGuid():N}"));
+        File.WriteAllText(Path.Combine(version.FullName, "revoked"), text);
+        if (Directory.Exists(data))
+            Directory.Delete(data);
+        else
+            File.CreateSymbolicLink(list, "..data/revoked");
+        Directory.CreateSymbolicLink(data, version.Name);
+        return list;
     }
 
     private string Replace(string name, string text)
