@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Runtime.InteropServices;
 using Pico.Server.Errors;
@@ -69,6 +70,9 @@ internal sealed class RequestTries(UpstreamConnector connector, ClientStreams ow
     /// <summary>True if the stream has served a request before, so that its service may be closing it just now.</summary>
     public bool IsReused => _connected.IsReused;
 
+    /// <inheritdoc cref="RequestKind.ExpectsContinue"/>
+    public bool ExpectsContinue => _request.Kind.ExpectsContinue;
+
     /// <summary>Makes the first try of <paramref name="request"/> due.</summary>
     public void Begin(in OutgoingRequest request) => (_request, _isRepetition, IsDue) = (request, false, true);
 
@@ -98,6 +102,19 @@ internal sealed class RequestTries(UpstreamConnector connector, ClientStreams ow
         _writtenBefore = connected.IsReused ? connected.Stream!.Written : 0;
         _request.Session?.Chosen = connected.Upstream!.AgentKey;
         watch?.Connected(connected.Upstream!, connected.IsReused);
+    }
+
+    /// <summary>Before <see cref="SendAsync"/>, drops <c>Expect</c> if the body has begun to arrive at <paramref name="input"/>.</summary>
+    public async ValueTask<bool> TryDropExpectationAsync(PipeReader input)
+    {
+        // In a repetition, the body's reader may already have the input.
+        if (_isRepetition || !await LateBody.HasBegunAsync(input))
+            return false;
+        var head = _request.Head;
+        var length = LateBody.RemoveExpect(MemoryMarshal.AsMemory(head).Span);
+        var parentAt = _request.ParentAt > 0 ? _request.ParentAt - (head.Length - length) : 0; // traceparent is the last field
+        _request = _request with { Kind = _request.Kind with { ExpectsContinue = false }, Head = head[..length], ParentAt = parentAt };
+        return true;
     }
 
     /// <summary>Sends the head, unless OPEN has carried it, and the part of the body that an earlier try has sent.</summary>

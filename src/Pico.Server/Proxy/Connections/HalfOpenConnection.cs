@@ -45,25 +45,6 @@ internal sealed class HalfOpenConnection : LentConnection
     /// </summary>
     public void EndInOrder() => _endsInOrder = true;
 
-    /// <summary>
-    /// True if bytes have arrived behind the head that Kestrel has just parsed. Call it before the body is read, which would send 100 (Continue).
-    /// </summary>
-    public bool HasUnreadInput()
-    {
-        try
-        {
-            if (!Transport.Input.TryRead(out var read))
-                return false;
-            var hasBytes = !read.Buffer.IsEmpty;
-            Transport.Input.AdvanceTo(read.Buffer.Start);
-            return hasBytes;
-        }
-        catch (Exception exception) when (exception.IsConnectionEnd())
-        {
-            return false; // the body's reader reports it
-        }
-    }
-
     /// <inheritdoc/>
     public override void Abort(ConnectionAbortedException abortReason)
     {

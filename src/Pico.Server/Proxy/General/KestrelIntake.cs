@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http.Features;
 using Pico.Server.Errors;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Access;
-using Pico.Server.Proxy.Connections;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General.H2c;
@@ -25,8 +24,6 @@ internal static class KestrelIntake
         var upgrade = UpgradeRequest.Of(context);
         var copy = KestrelHead.Copy(context, isUpgrade: upgrade is not null);
         var head = copy.Head;
-        if (head.Expectation == Expectation.Continue && context.Features.Get<HalfOpenConnection>()?.HasUnreadInput() == true)
-            head.DropExpectation();
         var request = Describe(context, head, upgrade);
         if (watch is not null)
             RequestObservation.Begin(watch, head, request);

@@ -35,6 +35,39 @@ public sealed class ExpectTests
     }
 
     [Theory(Timeout = 120_000)]
+    [InlineData(Lean, false)]
+    [InlineData(Secure, false)]
+    [InlineData(HandedOver, false)]
+    [InlineData(Secure, true)]
+    [InlineData(HandedOver, true)]
+    public async Task Body_ThatArrivesWhileItsStreamOpens_IsSentWithoutExpect_UnlikeALaterOne(string way, bool isLater)
+    {
+        await using var scene = await StartAsync(way);
+        var agent = await scene.AddAgentAsync();
+        agent.Handler.AutoAccept = false;
+        var (client, _) = await scene.ConnectAsync();
+        await client.SendAsync(Head("PUT /a", "expect: 100-continue", "X-After: Expect:", "Content-Length: 5"));
+        var (stream, _) = await agent.Handler.Opened.Reader.ReadAsync(TestContext.Current.CancellationToken);
+
+        await client.SendAsync(isLater ? "" : "hello");
+        var (other, _) = await scene.ConnectAsync(); // the server reads the body before it answers a later connection
+        await other.SendAsync(Head("OPTIONS *", "Max-Forwards: 0"));
+        Assert.Equal("200", await WaysIn.ReadOutcomeAsync(other));
+        stream.Accept();
+
+        var head = (await TestService.ReadHeadAsync(stream))!;
+        Assert.Equal(isLater, head.Contains("100-continue", StringComparison.Ordinal));
+        Assert.Contains("\r\nX-After: Expect:\r\n", head, StringComparison.Ordinal);
+        if (isLater)
+        {
+            await WriteAsync(stream, "HTTP/1.1 100 Continue\r\n\r\n");
+            await client.SendAsync("hello");
+        }
+
+        Assert.Equal("hello", await ReadAsync(stream, 5));
+    }
+
+    [Theory(Timeout = 120_000)]
     [MemberData(nameof(Ways))]
     public async Task Body_ThatTheServiceRefuses_IsNotSent_AndItsStreamServesNobodyElse(string way)
     {
