@@ -47,7 +47,11 @@ internal sealed class TokenGate : IAsyncDisposable
         _issuers.KeysChanged += Review;
         _warnings = new TokenWarnings(prefix, time, logger);
         _cache = new TokenCache((issuers ?? []).Select(i => i.Tokens.ClockSkew).Append(options.ClockSkew).Min(), time);
+        Recognized = new TokenCache(TimeSpan.Zero, time);
     }
+
+    /// <summary>Verdicts on credentials that requests do not need. They admit nobody, and strangers choose them, so they are kept apart.</summary>
+    public TokenCache Recognized { get; }
 
     /// <summary>True if the port asks for a token. Else everybody may enter, and do everything.</summary>
     public bool IsEnabled { get; }
@@ -191,6 +195,7 @@ internal sealed class TokenGate : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         _cache.Dispose();
+        Recognized.Dispose();
         Revoked.Dispose();
         _customers?.Dispose();
         return _issuers.DisposeAsync();

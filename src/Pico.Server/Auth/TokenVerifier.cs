@@ -39,7 +39,18 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
     /// <summary>False for the admin port, where a token needs no endpoints.</summary>
     public bool ReadsEndpoints { get; init; } = true;
 
+    private bool IgnoresNotBefore { get; init; }
+
     private TimeSpan ClockSkew => MinClockSkew > options.ClockSkew ? MinClockSkew : options.ClockSkew;
+
+    /// <summary>Returns a verifier that also accepts a token before its <c>nbf</c>. It recognizes tokens, and must admit nobody.</summary>
+    public TokenVerifier IgnoreNotBefore() => new(options, keys, time, issuer, audience)
+    {
+        MinClockSkew = MinClockSkew,
+        RefusesOtherAudiences = RefusesOtherAudiences,
+        ReadsEndpoints = ReadsEndpoints,
+        IgnoresNotBefore = true,
+    };
 
     /// <summary>
     /// Verifies <paramref name="token"/> (without <c>Bearer</c>); null or empty is <see cref="TokenFailure.Missing"/>. It reloads no keys.
@@ -194,6 +205,8 @@ internal sealed class TokenVerifier(TokenAuthOptions options, TokenKeys keys, Ti
         var now = time.GetUtcNow().UtcDateTime;
         if (expires is { } end && now - ClockSkew >= end)
             return new SecurityTokenExpiredException { Expires = end };
+        if (IgnoresNotBefore)
+            return null;
         return notBefore is { } begin && begin - now > ClockSkew ? new SecurityTokenNotYetValidException { NotBefore = begin } : null;
     }
 

@@ -1,7 +1,5 @@
 using System.Buffers;
 using System.Buffers.Text;
-using System.IO.Hashing;
-using System.Security.Cryptography;
 using System.Text;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Claims;
@@ -12,19 +10,15 @@ namespace Pico.Server.Proxy.Access;
 
 /// <summary>
 /// Recognizes Pico's tokens in the <c>Authorization</c> of a request that needs none, so that its service cannot use them for other endpoints.
-/// A token is Pico's if the port's keys verify it, and it permits some endpoint. Any other value may be the service's own login,
-/// so it counts as no refusal, and fetches no key. Thread-safe.
+/// A token is Pico's if the port's keys verify it, now or from its <c>nbf</c> on, and it permits some endpoint.
+/// Any other value may be the service's own login, so it counts as no refusal, and fetches no key. Thread-safe.
 /// </summary>
 /// <param name="gate">The gate of the proxy port.</param>
 internal sealed class OwnTokens(TokenGate gate)
 {
-    private const int Slots = 32 * 1024;
-    private const long OwnBit = 1;
-
-    // Strangers choose these values, so the cache has a fixed size, and they cannot predict a slot.
-    // A slot has the hash of a value and of the keys' version, with the verdict in its lowest bit.
-    private readonly long[] _verdicts = new long[gate.IsEnabled ? Slots : 0];
-    private readonly long _seed = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));
+    // The cache holds one of these for each value, so an entry keeps none of a token's claims.
+    private static readonly VerifiedToken Own = new() { Identity = "", Endpoints = EndpointPatterns.None };
+    private static readonly VerifiedToken Foreign = new() { Identity = "", Endpoints = EndpointPatterns.None };
 
     private static ReadOnlySpan<byte> Basic => "Basic "u8;
 
@@ -66,7 +60,7 @@ internal sealed class OwnTokens(TokenGate gate)
         return false;
     }
 
-    // A JWT has three parts. Most other credentials, such as API keys and signatures, so need neither a hash nor a slot.
+    // A JWT has three parts. Most other credentials, such as API keys and signatures, so need neither a hash nor an entry.
     private static bool MayHoldJwt(ReadOnlySpan<byte> value)
     {
         if (value.Length <= Basic.Length || !Ascii.EqualsIgnoreCase(value[..Basic.Length], Basic))
@@ -86,33 +80,25 @@ internal sealed class OwnTokens(TokenGate gate)
         return credential.Value.ToArray();
     }
 
-    private static int SlotOf(long hash) => (int)((ulong)hash >> 1) & (Slots - 1);
-
-    private long Hash(ReadOnlySpan<byte> value) => (long)XxHash3.HashToUInt64(value, _seed ^ gate.Issuers.KeysVersion) & ~OwnBit;
-
     private bool? Find(ReadOnlySpan<byte> value)
     {
         if (!MayHoldJwt(value))
             return false;
-        var hash = Hash(value);
-        var verdict = Volatile.Read(ref _verdicts[SlotOf(hash)]);
-        return (verdict & ~OwnBit) == hash ? (verdict & OwnBit) != 0 : null;
+        return gate.Recognized.Find(value, gate.Issuers.KeysVersion) is { } verdict ? ReferenceEquals(verdict, Own) : null;
     }
 
     private async ValueTask<bool> VerifyValueAsync(byte[] value)
     {
-        var hash = Hash(value); // first, since the keys may change meanwhile
+        var keysVersion = gate.Issuers.KeysVersion; // first, since the keys may change meanwhile
         var token = TokenGate.TokenOf(Encoding.Latin1.GetString(AsBearer(value)));
-        var (isOwn, isFinal) = (false, true);
+        var isOwn = false;
         foreach (var issuer in gate.Issuers.Issuers)
         {
-            var result = await issuer.Verifier.VerifyAsync(token);
+            var result = await issuer.Verifier.IgnoreNotBefore().VerifyAsync(token);
             isOwn |= result.IsValid && result.Token.Endpoints != EndpointPatterns.None;
-            isFinal &= result.Failure != TokenFailure.NotYetValid;
         }
 
-        if (isFinal)
-            Volatile.Write(ref _verdicts[SlotOf(hash)], isOwn ? hash | OwnBit : hash);
+        gate.Recognized.Add(value, isOwn ? Own : Foreign, keysVersion);
         return isOwn;
     }
 }

@@ -45,9 +45,11 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         if (!TryAddToken(head, request, ref facts)) // 3
             return false;
 
+        request.NeedsWatch = head.IsLong || access.Streams.NeedsWatch(request.Token.Token);
+        if (request.NeedsWatch && !facts.NeedsOrigin)
+            facts.Origin = OriginOf(head, client, isEvaluated: false); // for a later rule
         request.Verdict = Admission.Decide(facts, endpoints.Offline); // 4
         request.Client = facts.Admitted;
-        request.NeedsWatch = head.IsLong || access.Streams.NeedsWatch(request.Token.Token);
         if (request.Error != ProxyError.None)
             ReportRefusal(head, request, facts, isObserved);
         else if (head.Framing.Length > access.Limits.MaxBodySize)
@@ -112,7 +114,7 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
 
     private static bool IsRoutedByHost(RequestHead head, in ClientContext client) => client.EndpointId is null && !head.Has(KnownHeader.PicoEndpoint);
 
-    // Reading the clients that an untrusted sender names allocates. So they stay in doubt, unless a rule judges them now, or the request may last.
+    // Reading the clients that an untrusted sender names allocates. So they stay unread, unless a rule judges them now, or the request may last.
     private static ClientOrigin OriginOf(RequestHead head, in ClientContext client, bool isEvaluated)
     {
         var readsNamed = isEvaluated || head.IsLong || head.IsCopy;
@@ -156,7 +158,7 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
         if (facts.LacksBaseDomain)
             facts.PortNeedsToken = facts.MayAskForLogin; // no token would help, but a proxy login names an endpoint
         facts.Pass = client.Pass;
-        if (facts.NeedsOrigin || access.Streams.IsEnabled || head.IsLong)
+        if (facts.NeedsOrigin)
             facts.Origin = OriginOf(head, client, facts.JudgesOrigin);
     }
 
@@ -193,8 +195,8 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
     /// <summary>Keeps Pico's token from a service that needs none. False if it is to be verified first.</summary>
     private bool TryHideUnneededToken(RequestHead head, AdmittedRequest request)
     {
-        // After a proxy login, or beside x-pico-authorization, the client means Authorization for the service.
-        var isUnjudged = access.IsEnabled && !request.Token.IsJudged;
+        // After a proxy login, the judged token is the login's. Beside x-pico-authorization, the client means Authorization for the service.
+        var isUnjudged = access.IsEnabled && (request.Context.Pass is not null || !request.Token.IsJudged);
         if (!isUnjudged || !head.Has(KnownHeader.Authorization) || head.Has(KnownHeader.PicoAuthorization))
             return true;
         var hasToken = request.HasUnneededToken ?? access.OwnTokens.Find(head);

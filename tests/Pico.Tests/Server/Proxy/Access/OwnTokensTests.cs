@@ -6,6 +6,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.IdentityModel.Tokens;
 using Pico.Server.Auth;
 using Pico.Server.Proxy;
+using Pico.Server.Proxy.Access;
+using Pico.Server.Proxy.Requests;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
@@ -41,6 +43,8 @@ public sealed class OwnTokensTests
             (Basic($"ann:{own}"), false),
             ($"Bearer {foreign}\r\nAuthorization: Bearer {own}", false),
             ($"Bearer {own}\r\nx-pico-authorization: Bearer {own}", true),
+            ($"Bearer {TokenMint.Create("ES256", Now, validAfter: TimeSpan.FromMinutes(30))}", false),
+            ($"Bearer {TokenMint.Create("ES256", Now, validAfter: TimeSpan.FromMinutes(30), audience: "shop")}", true),
             ($"Bearer {foreign}", true),
             ($"Bearer {TokenMint.Create("ES256", Now, audience: "shop")}", true),
             (Basic("ann:a.b.c"), true),
@@ -55,6 +59,49 @@ public sealed class OwnTokensTests
             Assert.True(ways.Seen.TryDequeue(out var head));
             Assert.Equal((headers, arrives), (headers, head.Contains("\nAuthorization: ", StringComparison.OrdinalIgnoreCase)));
         }
+    }
+
+    [Theory(Timeout = 120_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Authorization_AfterAProxyLogin_ArrivesUnlessItHoldsPicosToken(bool isPlainRequest)
+    {
+        await using var ways = await StartAsync(hasAuth: true, o => o.Proxy.OpenEndpoints = ["orders"]);
+        var own = TokenMint.Create("ES256", Now, new { endpoints = new[] { "orders", "db" } });
+        await using var client = await ways.ConnectAsync(Fresh);
+        var start = $"GET http://orders.test/ HTTP/1.1\r\nHost: orders.test\r\n{ClientProxyCaller.Basic("orders", own)}";
+        if (!isPlainRequest)
+        {
+            Assert.Equal(ClientProxyCaller.Open, await client.AskAsync(ClientProxyCaller.Connect, "orders", own, "orders.test:80"));
+            start = Get;
+        }
+
+        foreach (var (token, arrives) in new[] { (own, false), (TokenMint.Create("HS256", Now), true) })
+        {
+            await client.SendAsync($"{start}Authorization: Bearer {token}\r\n\r\n");
+            Assert.Equal("200", await ReadOutcomeAsync(client));
+            Assert.True(ways.Seen.TryDequeue(out var head));
+            Assert.Equal(arrives, head.Contains(token, StringComparison.Ordinal));
+        }
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task Verdicts_OnManyTokens_AreAllCached_AlsoBeforeATokenIsValid()
+    {
+        await using var server = await TestServer.StartAsync(o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key);
+        var tokens = new OwnTokens(server.Get<AuthGates>().Proxy);
+        var early = TokenMint.Create("ES256", Now, validAfter: TimeSpan.FromMinutes(30));
+        string[] values = [early, .. Enumerable.Range(0, 1000).Select(number => $"a.b.{number}")];
+
+        foreach (var value in values)
+            await tokens.VerifyAsync([Encoding.ASCII.GetBytes($"Bearer {value}")]);
+
+        Assert.All(values, value =>
+        {
+            var head = new RequestHead(new());
+            head.Parse(Encoding.ASCII.GetBytes($"{Get}Authorization: Bearer {value}\r\n\r\n"));
+            Assert.Equal(value == early, tokens.Find(head));
+        });
     }
 
     [Fact(Timeout = 120_000)]
