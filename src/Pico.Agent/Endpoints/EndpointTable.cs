@@ -29,6 +29,9 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
     /// <summary>How long the streams of an endpoint go on that has left, or changed its address. Default: not at all.</summary>
     public TimeSpan GracePeriod { get; init; }
 
+    /// <summary>True in an injected sidecar, whose endpoints the controller writes.</summary>
+    public bool IsSidecar { get; init; }
+
     /// <summary>By endpoint ID; never changed after it was given out.</summary>
     public IReadOnlyDictionary<string, Endpoint> Endpoints => _endpoints;
 
@@ -96,7 +99,7 @@ internal sealed partial class EndpointTable(TimeProvider time, ILogger? logger =
 
     private void Rebuild()
     {
-        _expiries.Update(_specs, _isClosed ? TimeSpan.Zero : GracePeriod);
+        _expiries.Update(_specs, _isClosed ? TimeSpan.Zero : GracePeriod, IsSidecar);
         var next = new Dictionary<string, Endpoint>(StringComparer.Ordinal);
         foreach (var spec in _specs)
         {

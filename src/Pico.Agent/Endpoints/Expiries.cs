@@ -4,6 +4,7 @@ namespace Pico.Agent.Endpoints;
 /// Decides when the open streams of endpoints end. One caller at a time.
 /// <list type="bullet">
 /// <item>At once, when <see cref="EndpointSpec.Until"/> is reached, a proxy endpoint is removed, or its allow list loses the stream's destination.</item>
+/// <item>At once, when its <c>access</c> is <c>nobody</c>. A server learns of that only from a registration, which a draining one no longer gets.</item>
 /// <item>After the grace period, when any other endpoint is removed or changes its address. If it returns meanwhile, its streams stay.</item>
 /// </list>
 /// A changed <c>until</c> also applies to the open streams of that endpoint ID. A removed endpoint keeps its last <c>until</c>.
@@ -21,7 +22,8 @@ internal sealed class Expiries(TimeProvider time)
     private IEnumerable<Lease> Leases => _byId.SelectMany(leases => leases);
 
     /// <summary>Replaces the endpoints with <paramref name="specs"/>, and ends the streams that are no longer permitted.</summary>
-    public void Update(IReadOnlyList<EndpointSpec> specs, TimeSpan gracePeriod)
+    /// <remarks>With <paramref name="isSidecar"/>, <c>nobody</c> ends nothing: it may stand for an invalid PicoEndpoint, so the servers decide.</remarks>
+    public void Update(IReadOnlyList<EndpointSpec> specs, TimeSpan gracePeriod, bool isSidecar)
     {
         var (now, timestamp) = (time.GetUtcNow(), time.GetTimestamp());
         var current = specs.ToDictionary(spec => spec.Id, StringComparer.Ordinal);
@@ -33,7 +35,8 @@ internal sealed class Expiries(TimeProvider time)
             lease.Until = spec is null ? lease.Until : spec.Until;
             lease.LeftAt = isServed ? null : lease.LeftAt ?? timestamp;
             var isGraceOver = lease.LeftAt is { } leftAt && (lease.Allow is not null || time.GetElapsedTime(leftAt, timestamp) >= gracePeriod);
-            if (lease.Until <= now || isGraceOver)
+            var admitsNobody = !isSidecar && spec is { Policy.Access.Networks: [] };
+            if (lease.Until <= now || isGraceOver || admitsNobody)
                 lease.End();
             else
                 kept.Add(isServed ? FollowList(lease, spec!) : lease);

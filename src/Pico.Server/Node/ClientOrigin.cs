@@ -10,8 +10,11 @@ namespace Pico.Server.Node;
 /// <param name="Named">The clients that untrusted senders name; null if there are none. A null item is in doubt.</param>
 internal readonly record struct ClientOrigin(IPAddress? Address, IPAddress?[]? Named = null)
 {
-    /// <summary>A value of <see cref="Named"/> for headers that were not read, or name too many clients. It passes no list of networks.</summary>
+    /// <summary>A value of <see cref="Named"/> for headers that name too many clients. It passes no list of networks.</summary>
     public static IPAddress?[] InDoubt { get; } = [null];
+
+    /// <summary>A value of <see cref="Named"/> for headers that were not read. It passes no list of networks either, but proves no refusal.</summary>
+    public static IPAddress?[] Unread { get; } = [null];
 
     /// <summary>True if <paramref name="admits"/> accepts every address. Allocates nothing.</summary>
     public bool Passes<TRule>(TRule rule, Func<TRule, IPAddress?, bool> admits)

@@ -27,12 +27,12 @@ internal static class ForwardedClient
     }
 
     /// <summary>
-    /// The origin of a request for a service. Unless it <paramref name="readsNamed"/>, which allocates, a client that an untrusted sender names is in doubt.
+    /// The origin of a request for a service. Unless it <paramref name="readsNamed"/>, which allocates, a client that an untrusted sender names is unread.
     /// </summary>
     public static ClientOrigin OriginOf(RequestHead head, IPAddress? peer, TrustedNetworks? proxies, bool readsNamed)
     {
         if (!readsNamed && proxies is null)
-            return new(peer, NamesClient(head) ? ClientOrigin.InDoubt : null);
+            return new(peer, NamesClient(head) ? ClientOrigin.Unread : null);
         var xForwardedFor = head.ListOf(KnownHeader.XForwardedFor);
         var forwarded = head.ListOf(KnownHeader.Forwarded);
         return readsNamed

@@ -40,6 +40,9 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
     /// <summary>All addresses that an allowlist must contain.</summary>
     public ClientOrigin Origin => new(Address, Named);
 
+    /// <summary>The client without its <see cref="ClientOrigin.Unread"/> addresses. A rule that refuses this client would also refuse it with them.</summary>
+    public AdmittedClient WithoutUnread() => Named == ClientOrigin.Unread ? this with { Named = null } : this;
+
     /// <summary>True if the client chose its destination, so that only <see cref="UpstreamTraits.TakesDestinations"/> upstreams may serve it.</summary>
     public bool NeedsProxy { get; init; }
 

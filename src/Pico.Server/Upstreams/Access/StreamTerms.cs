@@ -85,6 +85,6 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
 
     // The client of a relayed stream is authorized by its own server. A preflight is over at once, and a resource may have exempted it.
     private static bool IsRefusedBy(AccessRule agentRule, string endpointId, AdmittedClient? client) => client is { } known
-        ? !known.IsPreflight && known.FindRefusal(endpointId, agentRule, isPrivate: false) != AccessRefusal.None
+        ? !known.IsPreflight && known.WithoutUnread().FindRefusal(endpointId, agentRule, isPrivate: false) != AccessRefusal.None
         : agentRule.Networks is [];
 }

@@ -84,7 +84,7 @@ internal sealed class StreamWatch(OpenStreams streams, Action<EndCause> end) : I
         lock (_lock)
         {
             var isConcerned = _upstream?.NodeId == nodeId && _upstream.EndpointId == rule.EndpointId;
-            return isConcerned ? EndFor(Withdrawal.Of(Client is { } client ? rule.FindRefusal(client) : null)) : null;
+            return isConcerned ? EndFor(Withdrawal.Of(Client is { } client ? rule.FindRefusal(client.WithoutUnread()) : null)) : null;
         }
     }
 

@@ -16,6 +16,9 @@ internal sealed class WatchedEndpoint(string id)
     /// <summary>True once the last watch has left. A later watch joins a new instance.</summary>
     public bool IsDropped { get; set; }
 
+    /// <summary>True if relayed streams led to agents with different <c>access</c> at the last recheck. Guarded by <see cref="Lock"/>.</summary>
+    public bool AwaitsAgreement { get; set; }
+
     /// <summary>The cached access conditions for the endpoint's open streams. They are loaded when the first watch joins.</summary>
     public StreamTerms Terms
     {
@@ -25,6 +28,16 @@ internal sealed class WatchedEndpoint(string id)
 
     /// <summary>The conditions for clients when the first watch joined, or the record last changed. Guarded by <see cref="Lock"/>.</summary>
     public ClientTerms? ForClients { get; set; }
+
+    /// <summary>Sets <see cref="AwaitsAgreement"/>.</summary>
+    public void CompareAgents()
+    {
+        lock (Lock)
+        {
+            var agents = Watches.Where(static watch => watch.RelayedFor is not null).Select(static watch => watch.Upstream).OfType<LocalUpstream>();
+            AwaitsAgreement = agents.DistinctBy(static agent => agent.AgentAccess).Skip(1).Any();
+        }
+    }
 
     /// <summary>The watches at this moment.</summary>
     public StreamWatch[] Snapshot()

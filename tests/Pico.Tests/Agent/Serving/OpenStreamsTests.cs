@@ -23,6 +23,9 @@ public sealed class OpenStreamsTests
     [InlineData("a/proxy://?allow=db:1", "b/1", "at once")]
     [InlineData("a/proxy://?allow=db:1", "a/1", "at once")]
     [InlineData("a/proxy://?allow=127.0.0.1:1", "a/proxy://?allow=0.0.0.0/0:1", "at once")]
+    [InlineData("a/1", "a/1?access=nobody", "at once")]
+    [InlineData("a/1", "a/2?access=nobody", "at once")]
+    [InlineData("a/1?access=nobody", "a/1", "never")]
     [InlineData("a/1", "a/1", "never")]
     [InlineData("a/1", "a/http://LOCALHOST:1?health=tcp&access=token", "never")]
     [InlineData("a/proxy://?allow=10.2.0.0/24:443+db.corp:1", "a/proxy://?allow=10.2.0.0/16:400-500+*.corp:1", "never")]
@@ -41,6 +44,18 @@ public sealed class OpenStreamsTests
 
         Assert.Equal(expected, atOnce ? "at once" : ended.IsCancellationRequested ? "after the grace period" : "never");
         Assert.Empty(_clock.Timers);
+    }
+
+    [Fact]
+    public void Lease_InASidecar_OutlastsTheRuleOfAnInvalidPicoEndpoint()
+    {
+        using var table = new EndpointTable(_clock) { IsSidecar = true };
+        table.Update([Spec("a/1")]);
+        var ended = table.Endpoints["a"].Lease.Ended;
+
+        table.Update([Spec("a/1?access=nobody")]);
+
+        Assert.False(ended.IsCancellationRequested);
     }
 
     [Fact]

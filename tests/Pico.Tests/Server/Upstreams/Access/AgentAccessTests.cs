@@ -1,5 +1,6 @@
 using System.Text;
 using System.Threading.Channels;
+using Pico.Server.Node;
 using Pico.Server.Upstreams.Access;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
@@ -135,6 +136,66 @@ public sealed class AgentAccessTests
 
         await AssertClosedAsync(events);
         turns.Writer.Complete();
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task RelayedConnection_IsClosed_WhenTheReplicaThatDiffersLeavesOrWidens(bool leaves)
+    {
+        await using var cluster = await TestCluster.StartAsync(2);
+        await using var client = await TestAgent.ConnectAsync(cluster[1].Server.ProxyAddress, path: "/pico/v1/forward");
+        await using var other = await ServeAsync(cluster[0], "other");
+        await cluster.KnowAsync("db", 1);
+        await OpenAsync(client);
+        await using var agent = await ServeAsync(cluster[0], "a");
+        await other.Tunnel.DeregisterAsync(1, Stop);
+        var stream = await OpenAsync(client);
+        await ChangeAsync(cluster[0], agent, "access=192.0.2.0/24");
+        if (!leaves)
+            await RegisterAsync(other, "access=192.0.2.1");
+        await stream.EchoAsync();
+        var rechecked = new TaskCompletionSource();
+        cluster[0].Get<OpenStreams>().Reviewed += (_, narrowed) =>
+        {
+            if (narrowed.Count == 0)
+                rechecked.TrySetResult();
+        };
+
+        if (leaves)
+            await other.Tunnel.CloseAsync(TunnelError.None, "stopping");
+        else
+            await RegisterAsync(other, "access=192.0.2.0/24");
+
+        await rechecked.Task.WaitAsync(Stop); // the earlier change's notice is repeated only for 10 s
+        await AssertClosedAsync(stream);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("Accept: */*", 0)]
+    [InlineData("X-Forwarded-For: 127.0.0.9", 0)]
+    [InlineData("X-Forwarded-For: 127.0.0.9", 1)]
+    public async Task Download_WithACutOffToken_OutlastsARuleThatAdmitsIt_AndIsClosedByOneThatDoesNot(string header, int clientsServer)
+    {
+        await using var site = await Site.StartAsync(Site.Lean, clientsServer + 1, o => o.Proxy.Auth.PublicKey = TokenMint.Es256Key);
+        await using var agent = await TestAgent.ConnectAsync(site.Cluster[0]);
+        await RegisterAsync(agent, "", EndpointProtocol.Http);
+        await site.Cluster.KnowAsync("db", 1);
+        var token = TokenMint.Create("ES256", PacedClock.Shared.GetUtcNow(), new { endpoints = new[] { "db" }, cutOff = true });
+        var asking = site.OpenAsync(clientsServer, "GET db", $"Authorization: Bearer {token}", header);
+        var (service, _) = await agent.Handler.Opened.Reader.ReadAsync(Stop);
+        await service.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n"u8.ToArray(), Stop);
+        using var response = await asking;
+        var body = await response.Content.ReadAsStreamAsync(Stop);
+
+        await ChangeAsync(site.Cluster[0], agent, "access=127.0.0.0/8", EndpointProtocol.Http);
+        foreach (var (_, rule) in site.Cluster[0].Get<OpenStreams>().RulesForRelays("db"))
+            site.Cluster[clientsServer].Get<OpenStreams>().Review(site.Cluster[0].Get<NodeIdentity>().Id, rule);
+        await service.WriteAsync("more"u8.ToArray(), Stop);
+        await body.ExpectAsync("more");
+        await RegisterAsync(agent, "access=192.0.2.0/24", EndpointProtocol.Http);
+
+        await AssertClosedAsync(body);
     }
 
     private static async Task<Stream> OpenAsync(TestAgent client)
