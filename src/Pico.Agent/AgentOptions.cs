@@ -101,6 +101,9 @@ internal sealed class AgentOptions
     /// <summary>Where a line is written for each connection to a service: <c>stdout</c>, or a file's path. Default: nowhere.</summary>
     public string ConnectionLog { get; set; } = "";
 
+    /// <summary>True if the agent reads the endpoints file that the controller writes for injected sidecars.</summary>
+    internal bool IsInjected { get; set; }
+
     /// <summary>How the pod of an injected sidecar shuts down; null for any other agent.</summary>
     internal SidecarShutdown? Sidecar { get; set; }
 

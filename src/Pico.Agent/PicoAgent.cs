@@ -76,7 +76,7 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         _options = options;
         _time = time;
         _logger = loggers.CreateLogger("Pico.Agent");
-        _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod, IsSidecar = options.Sidecar is not null };
+        _table = new EndpointTable(time, _logger) { GracePeriod = options.GracePeriod, IsSidecar = options.IsInjected };
         UpdateEndpoints();
 
         _pod = options.Sidecar is { } shutdown ? new PodTermination(shutdown, options.PodAddresses, _traffic, time) : null;

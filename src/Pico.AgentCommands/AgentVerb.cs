@@ -58,6 +58,7 @@ internal static class AgentVerb
         if (context.ConfigFile is { } file && settings.Agent.StatusSocket.Length > 0)
             settings.Agent.Config = new(Path.GetFullPath(file), ConfigDigest.Of(context.ConfigContent.Span));
         settings.Agent.Sidecar = SidecarShutdown.Read(Environment.GetEnvironmentVariable);
+        settings.Agent.IsInjected = settings.PodLabelsFile.Length > 0;
         PicoAgent agent;
         try
         {
