@@ -91,7 +91,8 @@ public sealed class AgentAccessTests
     {
         var (clusters, key) = (new TestClusters(), new Accounts("store"));
         clusters.Apply("store", ItemScene.SpecOf("namespaces: {shop: [db]}", key.Jwks));
-        await using var cluster = await TestCluster.StartAsync(clientsServer + 1, o => o.Upstream.Auth.WorkloadClusterSource = clusters);
+        await using var cluster = await TestCluster.StartAsync(
+            clientsServer + 1, o => (o.Upstream.Auth.WorkloadClusterSource, o.Upstream.Auth.Secret) = (clusters, TokenMint.Secret));
         var token = key.Token(PacedClock.Shared.GetUtcNow(), "shop");
         await using var agent = await TestAgent.ConnectAsync(cluster[0], token: token, serve: TestAgent.EchoAsync);
         await RegisterAsync(agent, "access=127.0.0.0/8");
