@@ -26,7 +26,7 @@ public sealed class IneffectiveValueTests
 
     [Theory]
     [InlineData("networkPolicy: {enabled: true, proxyFrom: [{podSelector: {matchLabels: {a: b}}}, {ipBlock: {cidr: 10.0.0.0/8}}]}")]
-    [InlineData("auth: {agents: {revoked: [shop/web]}, clients: {revoked: [jobs/sync]}, operators: {revoked: ['# nobody', '']}}")]
+    [InlineData("auth: {agents: {revoked: [shop/web]}, clients: {revoked: [jobs/sync]}, operators: {revoked: ['# nobody']}}")]
     [InlineData("auth: {serviceAccounts: {enabled: false}, agents: {revoked: [acme]}}")]
     [InlineData("{auth: {operators: {revoked: [eve]}}, server: {config: {admin.auth.jwks-url: 'https://example.com/keys'}}}")]
     public async Task Restriction_WithEffect_IsRendered(string values) => Assert.Equal("", (await Helm.TryAsync(values)).Error);

@@ -12,8 +12,10 @@ public sealed class WorkloadChartTests
     public async Task Chart_WithoutServers_RendersNothingThatNeedsThem()
     {
         const string More = "{gke: {enabled: true}, server: {tls: {upstreamIssuerRef: {name: a}}}, signUp: {serviceAccounts: [{name: a, namespace: b}]}}";
+        const string NoAuth =
+            "--set=auth.issuers=null,auth.serviceAccounts.policy=open,auth.agents.keysSecret=,auth.clients.keysSecret=,auth.operators.keysSecret=";
 
-        var rendering = await Helm.RenderWithAsync(More, ["--values", ValueSets.File(ValueSets.Everything), .. WithoutServers]);
+        var rendering = await Helm.RenderWithAsync(More, ["--values", ValueSets.File(ValueSets.Everything), NoAuth, .. WithoutServers]);
 
         Assert.DoesNotContain(rendering.Objects, o => o.Labels.GetValueOrDefault("pico.dev/component") == "server" || o.Name == "pico-signup");
         Assert.Equal(["pico-cleanup", Controller, Test], rendering.Pods().Select(pod => pod.Owner.Name).Order());
