@@ -62,7 +62,8 @@ public static class TcpWarnings
         var those = string.Create(CultureInfo.InvariantCulture, $"{trouble.Count:N0} {noun} to {trouble.EndpointId} {verb}");
         return trouble.Cause switch
         {
-            Unlisted => $"ServiceAccount {trouble.Client} is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so {those} refused.",
+            Unlisted => $"ServiceAccount {trouble.Client} is not in 'clients' of the PicoEndpoint, PicoCustomer or PicoWorkloadCluster, "
+                + $"so {those} refused.",
             NotAdmitted => $"Client {trouble.Client} does not have access, so {those} refused.",
             NotHttp => $"{those} opened without an HTTP request, but the endpoint uses HTTP. For a database, use a tcp:// address in the agent.",
             AgentLost => $"{those} dropped when an agent stopped or was lost.",

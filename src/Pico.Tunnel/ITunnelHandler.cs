@@ -31,7 +31,7 @@ public interface ITunnelHandler
     }
 
     /// <summary>The peer has accepted a registration of this side, but does not do all that it asks for.</summary>
-    void OnRegistrationWarning(TunnelConnection tunnel, string warning)
+    void OnRegistrationWarning(TunnelConnection tunnel, uint registrationId, string warning)
     {
     }
 

@@ -37,6 +37,6 @@ public sealed partial class TunnelConnection
         if (!isAwaited && reason is not null)
             Call(() => _handler.OnRegistrationEnded(this, header.Id, reason));
         if (isAwaited && header.Type == FrameType.Registered && MessageCodec.ReadReason(payload).Message is { Length: > 0 } warning)
-            Call(() => _handler.OnRegistrationWarning(this, warning));
+            Call(() => _handler.OnRegistrationWarning(this, header.Id, warning));
     }
 }

@@ -126,6 +126,8 @@ spec:
                   message: hostHeader, origin, forwarded, responseTimeout and sessionPersistence of type Cookie or Header apply only to HTTP, not TCP
                 - rule: "!has(self.sessionPersistence) || self.sessionPersistence.type != 'Header' || has(self.sessionPersistence.sessionName)"
                   message: sessionPersistence of type Header requires the header name in sessionName
+                - rule: "!has(self.access) || !has(self.access.clients) || !(has(self.remote) || has(self.server) || has(self.tokenSecretRef))"
+                  message: access.clients reach only agents with a ServiceAccount of this namespace; omit remote, server and tokenSecretRef
               properties:
                 endpointId:
                   description: >-
@@ -438,8 +440,8 @@ spec:
                   maximum: 1000000
                 access:
                   description: >-
-                    Access control, in addition to the server port's authentication. Any key other than `token`, `basic`, `preflight` and `networks` is
-                    invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
+                    Access control, in addition to the server port's authentication. Any key other than `token`, `basic`, `preflight`, `networks` and
+                    `clients` is invalid, and denies all access. To verify tokens, the servers need the keys in the chart's auth.clients.
                   type: object
                   minProperties: 1
                   # The API server would drop a blank value before it validates the resource, and leave the endpoint open.
@@ -447,8 +449,8 @@ spec:
                   # The API server would drop a mistyped key, and with it a restriction.
                   x-kubernetes-preserve-unknown-fields: true
                   x-kubernetes-validations:
-                    - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks)
-                      message: specify at least one of 'token', 'basic', 'preflight' or 'networks'
+                    - rule: has(self.token) || has(self.basic) || has(self.preflight) || has(self.networks) || has(self.clients)
+                      message: specify at least one of 'token', 'basic', 'preflight', 'networks' or 'clients'
                   properties:
                     token:
                       description: Require a token, even if the server port does not require one.
@@ -473,6 +475,19 @@ spec:
                         type: string
                         maxLength: 49
                         pattern: ^[0-9A-Fa-f:.]+(/[0-9]{1,3})?$
+                    clients:
+                      description: >-
+                        The ServiceAccounts whose pods may reach the endpoint with the annotation pico.dev/forward, each as NAMESPACE/SERVICEACCOUNT or
+                        NAMESPACE/*. It hides the endpoint from all other clients, except for tokens that list its exact ID. Removing an item closes its
+                        connections. Valid only in a PicoEndpoint for pods or a Service in the servers' own cluster.
+                      type: array
+                      # Kept for the controller to refuse, like blank networks. An empty list is valid, so that the last client can be removed.
+                      nullable: true
+                      maxItems: 100
+                      items:
+                        type: string
+                        maxLength: 317
+                        pattern: ^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?/(\*|[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)$
                 replicas:
                   description: "With serviceRef: the number of agents. Default 2. With a single agent, draining its Kubernetes node interrupts the endpoint."
                   type: integer

@@ -171,6 +171,7 @@ internal sealed class AgentPages(
         {
             UnreachableCause = probes?.FailureOf(endpoint)?.Classify(),
             Registered = tunnels.Connected.Count(s => s.Registrar.Accepted.Contains(endpoint.Spec.Id)),
+            Warning = tunnels.Connected.Select(s => s.Registrar.FindWarning(endpoint.Spec.Id)).FirstOrDefault(warning => warning is not null),
             Allow = endpoint.Spec.Allow?.Rules,
             Until = endpoint.Spec.UntilText,
         };

@@ -47,6 +47,10 @@ internal sealed record AgentEndpointStatus(
     /// <summary>On how many tunnels a node has accepted it.</summary>
     public int Registered { get; init; }
 
+    /// <summary>What a server has warned of when it accepted the endpoint.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Warning { get; init; }
+
     /// <summary>The rules of a proxy.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? Allow { get; init; }

@@ -161,7 +161,7 @@ internal sealed class ControllerSettings
         .Add(
             "agent.client-audience", OptionTypes.Matching("text", "the servers' proxy.client-audience", t => t.Length > 0),
             o => o.ClientAudience, (o, v) => o.ClientAudience = v,
-            "Audience of the ServiceAccount tokens for pico.dev/forward. If unset, that annotation adds no sidecar.")
+            "Audience of the ServiceAccount tokens for pico.dev/forward. If unset, that annotation adds no sidecar, and access.clients is invalid.")
         .Add(
             "agent.proxy-url", OptionTypes.Matching("url", "a URL, as for forward's --server", t => SharedOptions.Server.TryParse(t, out _)),
             o => o.ProxyUrl, (o, v) => o.ProxyUrl = v, "The servers' proxy port, for pico.dev/forward sidecars.")

@@ -57,6 +57,15 @@ public sealed record EndpointPolicy
     public bool IsPrivate { get; init; }
 
     /// <summary>
+    /// True if its PicoEndpoint has <c>access.clients</c>, or recently had. Unlike <see cref="IsPrivate"/>, this does not reserve the ID against
+    /// the agents of pods. It is no setting and no part of the text.
+    /// </summary>
+    public bool HasClients { get; init; }
+
+    /// <summary>True if it appears not to exist, except at its own ports and to clients that name it in full or are listed for it.</summary>
+    public bool IsHidden => IsPrivate || HasClients;
+
+    /// <summary>
     /// True if nothing leads to it at this node, since its customer is suspended or its entry is wrong. It is no setting and no part of the text.
     /// </summary>
     public bool IsClosed { get; init; }
@@ -102,13 +111,19 @@ public sealed record EndpointPolicy
     public EndpointPolicy Merge(EndpointPolicy other, UsualTimeouts usual)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return SettingTable.All.Aggregate(this with { IsPrivate = IsPrivate || other.IsPrivate }, (merged, setting) => setting.Merge(merged, other, usual));
+        var hidden = this with { IsPrivate = IsPrivate || other.IsPrivate, HasClients = HasClients || other.HasClients };
+        return SettingTable.All.Aggregate(hidden, (merged, setting) => setting.Merge(merged, other, usual));
     }
 
     /// <summary>
     /// What holds if a resource has <paramref name="declared"/> beside this policy: its settings win, but it loosens no limit or access rule.
     /// </summary>
-    public EndpointPolicy Under(EndpointPolicy declared) => SettingTable.All.Aggregate(this, (merged, setting) => setting.Override(merged, declared));
+    public EndpointPolicy Under(EndpointPolicy declared)
+    {
+        ArgumentNullException.ThrowIfNull(declared);
+        var hidden = declared.HasClients ? this with { HasClients = true } : this;
+        return SettingTable.All.Aggregate(hidden, (merged, setting) => setting.Override(merged, declared));
+    }
 
     /// <summary>Replaces <see cref="Local"/> by the service's address. <c>host=local</c> sets the origin too, unless that is set.</summary>
     /// <param name="authority">The service's host and port, such as <c>localhost:5173</c>.</param>

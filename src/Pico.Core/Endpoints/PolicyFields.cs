@@ -6,7 +6,10 @@ namespace Pico.Core.Endpoints;
 /// <summary>Reads the fields that make an <see cref="EndpointPolicy"/>, in a PicoEndpoint and in an entry of a customer's record.</summary>
 public static class PolicyFields
 {
-    private const string AccessKeys = "'token', 'basic', 'preflight' or 'networks'";
+    /// <summary>The key of <c>access</c> that lists ServiceAccounts. It implies <c>token</c>. The caller of <see cref="Read"/> reads the list.</summary>
+    public const string ClientsKey = "clients";
+
+    private const string AccessKeys = "'token', 'basic', 'preflight', 'networks' or 'clients'";
 
     private static readonly string[] SessionKeys = ["type", "sessionName"];
 
@@ -42,8 +45,11 @@ public static class PolicyFields
         // Redact the messages, because users mistakenly paste a token into the boolean access.token.
         foreach (var problem in found)
             problems.Add(Secrets.Hide(problem));
-        return policy;
+        return HasClients(find("access")) ? policy with { HasClients = true } : policy;
     }
+
+    /// <summary>True if <paramref name="access"/> has the key <see cref="ClientsKey"/>, whatever its value.</summary>
+    public static bool HasClients(JsonElement? access) => access is { ValueKind: JsonValueKind.Object } rules && rules.TryGetProperty(ClientsKey, out _);
 
     /// <summary>Reads a text, or a number as text.</summary>
     internal static List<(string Path, string Value)> ReadText(JsonElement field, string path, List<string> problems)
@@ -90,6 +96,8 @@ public static class PolicyFields
             var place = $"{path}.{field.Name}";
             if (field.Name == "networks")
                 parts.AddRange(ReadNetworks(field.Value, place, problems).Select(network => (place, network)));
+            else if (field.Name == ClientsKey)
+                parts.Add((place, "token"));
             else if (field.Name is not ("token" or "basic" or "preflight"))
                 problems.Add($"{place} is unknown: expected {AccessKeys}");
             else if (field.Value.ValueKind == JsonValueKind.True)

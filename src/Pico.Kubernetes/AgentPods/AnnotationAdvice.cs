@@ -19,12 +19,12 @@ internal static partial class AnnotationAdvice
         if (endpoints.Contains('/', StringComparison.Ordinal))
             return endpoints;
         var port = annotations.TryGetValue(AgentPort.ShortAnnotation, out var given) ? given.Trim() : "PORT";
-        return string.Join(',', endpoints.Split(',', StringSplitOptions.TrimEntries).Select(endpoint => MeantEndpoint(endpoint, port)));
+        return string.Join(',', EndpointsAnnotation.Split(endpoints).Select(endpoint => MeantEndpoint(endpoint, port)));
     }
 
     /// <summary>The annotation to write, such as <c>pico.dev/endpoints: "web/8080"</c>.</summary>
     public static string RightLine(IDictionary<string, string> annotations) =>
-        $"{PicoNames.Endpoints}: \"{(MeantEndpoints(annotations) is { Length: <= MaxQuoted } meant && !meant.StartsWith('/') ? meant : "NAME/PORT")}\"";
+        $"{PicoNames.Endpoints}: \"{(MeantEndpoints(annotations) is { Length: > 0 and <= MaxQuoted } meant && !meant.StartsWith('/') ? meant : "NAME/PORT")}\"";
 
     /// <summary>For a pod that does not ask for an agent: tells what looks like an attempt to ask; null if nothing does.</summary>
     public static string? FailedAttempt(IDictionary<string, string>? annotations, IDictionary<string, string>? labels)
@@ -61,8 +61,9 @@ internal static partial class AnnotationAdvice
         _ => $"{MeantId(text)}/{port}",
     };
 
-    private static string MeantId(string text) =>
-        text.ToLowerInvariant().Replace(ClusterName.Placeholder, ClusterName.Placeholder, StringComparison.OrdinalIgnoreCase);
+    private static string MeantId(string text) => text.ToLowerInvariant()
+        .Replace(ClusterName.Placeholder, ClusterName.Placeholder, StringComparison.OrdinalIgnoreCase)
+        .Replace(NamespacePlaceholder.Text, NamespacePlaceholder.Text, StringComparison.OrdinalIgnoreCase);
 
     [GeneratedRegex(@"^pico(\.[a-z]+)?[-./](inject(ion)?|endpoints?)$", RegexOptions.IgnoreCase)]
     private static partial Regex NearMiss();

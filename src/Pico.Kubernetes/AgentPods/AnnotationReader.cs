@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using k8s.Models;
 using Pico.Core;
 using Pico.Core.Endpoints;
 using Pico.Kubernetes.Resources;
@@ -46,25 +47,30 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
 
     /// <summary>Returns the settings of the known annotations.</summary>
     /// <param name="annotations">The pod's annotations.</param>
+    /// <param name="pod">Has the container ports that an endpoint can name.</param>
+    /// <param name="namespace">The pod's namespace.</param>
     /// <param name="problems">Gets a message for each mistake or doubt that the pod can run with.</param>
     /// <param name="errors">Gets a message for each mistake that denies the pod.</param>
-    public SidecarSettings Read(IDictionary<string, string> annotations, List<string> problems, List<string> errors)
+    public SidecarSettings Read(IDictionary<string, string> annotations, V1PodSpec pod, string @namespace, List<string> problems, List<string> errors)
     {
         var options = new Dictionary<string, string>(StringComparer.Ordinal) { ["server"] = template.Server };
         var settings = SidecarSettings.Of(template) with { Options = options };
-        foreach (var (key, value) in annotations.OrderBy(a => a.Key, StringComparer.Ordinal))
+        foreach (var (key, written) in annotations.OrderBy(a => a.Key, StringComparer.Ordinal))
         {
             var isOverridden = key == AgentPort.ShortAnnotation && annotations.ContainsKey(AgentPort.Annotation);
             if (!IsSetting(key) || !_known.Contains(key) || isOverridden)
                 continue;
             var name = key[PicoNames.Prefix.Length..];
+            var (value, unknownPort) = key == PicoNames.Endpoints ? EndpointsAnnotation.Resolve(written, pod, @namespace) : (written, null);
             var (resolved, unresolvable) = key == PicoNames.Endpoints ? clusterName.ResolveAll(value) : (value, null);
-            if (unresolvable is not null)
+            if (unknownPort is not null)
+                errors.Add($"{key}: {unknownPort}");
+            else if (unresolvable is not null)
                 (LacksOnlyClusterName(value) ? problems : errors).Add($"{key}: {unresolvable}");
             else if (Apply(ref settings, options, name, resolved.Trim()) is { } problem)
                 (WithoutDefault.Contains(name) ? errors : problems).Add($"{key}: {problem}{Advice(key, resolved, annotations)}");
-            else if (ClusterName.IsIn(resolved))
-                problems.Add($"{key}: the value is used as written, because {ClusterName.Rule}");
+            else if (FindPlaceholderRule(resolved) is { } rule)
+                problems.Add($"{key}: the value is used as written, because {rule}");
             else if (options.TryGetValue(name, out var accepted))
                 problems.AddRange(rules.FindDoubts(name, accepted).Select(doubt => $"{key}: {doubt}"));
         }
@@ -108,9 +114,12 @@ internal sealed class AnnotationReader(AgentTemplate template, AgentOptionRules 
         _ when PastedText.Explain(value).FirstOrDefault() is { } pasted => $" ({pasted})",
         AgentPort.ShortAnnotation => $" (this annotation sets the agent's own port: for the service's port, use {AnnotationAdvice.RightLine(annotations)})",
         PicoNames.Endpoints when !value.Contains('/', StringComparison.Ordinal) => $" (use {AnnotationAdvice.RightLine(annotations)})",
-        _ when ClusterName.IsIn(value) => $" ({ClusterName.Rule})",
+        _ when FindPlaceholderRule(value) is { } rule => $" ({rule})",
         _ => "",
     };
+
+    private static string? FindPlaceholderRule(string value) =>
+        ClusterName.IsIn(value) ? ClusterName.Rule : NamespacePlaceholder.IsIn(value) ? NamespacePlaceholder.Rule : null;
 
     private string? Apply(ref SidecarSettings settings, Dictionary<string, string> options, string name, string value)
     {

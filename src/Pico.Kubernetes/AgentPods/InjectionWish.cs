@@ -26,7 +26,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
 
     public static InjectionWish Of(V1Pod pod)
     {
-        var inject = Value(pod.Metadata.Annotations, PicoNames.Inject) ?? Value(pod.Metadata.Labels, PicoNames.Inject);
+        var inject = InjectOf(pod);
         var asks = inject switch
         {
             "false" => false,
@@ -34,7 +34,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
             _ => inject is not null || Value(pod.Metadata.Annotations, PicoNames.Endpoints) is not null,
         };
         if (asks)
-            return new(true, ObstacleOf(pod, inject));
+            return new(true, ObstacleOf(pod));
         return inject is null && AnnotationAdvice.FailedAttempt(pod.Metadata.Annotations, pod.Metadata.Labels) is { } advice ? new(true, new(SkipReason.UnclearWish, advice)) : None;
     }
 
@@ -49,6 +49,13 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
         return advice is null ? None : new(true, new(SkipReason.UnclearWish, advice));
     }
 
+    /// <summary>The error for a value of <see cref="PicoNames.Inject"/> that is neither true nor false; null for any other pod.</summary>
+    public static string? FindUnclearValue(V1Pod pod) => InjectOf(pod) is { } inject and not ("true" or "false")
+        ? $"{PicoNames.Inject} is \"{inject}\": expected \"true\" or \"false\""
+        : null;
+
+    private static string? InjectOf(V1Pod pod) => Value(pod.Metadata.Annotations, PicoNames.Inject) ?? Value(pod.Metadata.Labels, PicoNames.Inject);
+
     private static Obstacle? ObstacleOfForwarder(V1Pod pod)
     {
         if (pod.Spec.HostNetwork == true)
@@ -62,10 +69,10 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
             : OfMirror(pod);
     }
 
-    private static Obstacle? ObstacleOf(V1Pod pod, string? inject)
+    private static Obstacle? ObstacleOf(V1Pod pod)
     {
-        if (inject is not (null or "true" or "false"))
-            return new(SkipReason.UnclearWish, $"{PicoNames.Inject} is \"{inject}\": expected \"true\" or \"false\"");
+        if (FindUnclearValue(pod) is { } unclear)
+            return new(SkipReason.UnclearWish, unclear);
         if (pod.Spec.HostNetwork == true)
             return new(SkipReason.HostNetwork, "it uses the host network, where its agent could be mistaken for another pod's: "
                 + "expose it through a PicoEndpoint with serviceRef");

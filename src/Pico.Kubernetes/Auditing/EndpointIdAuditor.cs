@@ -1,3 +1,4 @@
+using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Observing;
 using Pico.Kubernetes.Resources;
@@ -104,17 +105,20 @@ internal sealed class EndpointIdAuditor(ClusterView view, ControllerOptions opti
         var prefix = $"{pod.Key.Namespace}-";
         var followsLocalRules = _usesLocalServers && pod is { Server.Length: 0, HasOwnToken: false };
         var prefixHelps = followsLocalRules && !$"{id}-".StartsWith(prefix, StringComparison.Ordinal);
-        var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{prefix}{id}/PORT\"" : $" in {PicoNames.Endpoints}";
+        var where = prefixHelps ? $", such as {PicoNames.Endpoints}: \"{NamespacePlaceholder.Text}-{id}/PORT\"" : $" in {PicoNames.Endpoints}";
         if (!IsShutOut(pod, id))
             return $"Use an ID that the servers permit{where}.";
         if (!IsExcluded(pod, id) || view.Claims.Record is not { } registry)
             return $"Use a different ID{where}. If the ID is yours, ask your cluster administrator to delete the conflicting PicoEndpoint.";
 
+        var recorded = registry.Find(id)?.Namespaces ?? [];
+        var existing = recorded.Where(name => !view.Releases.IsDeleted(name)).ToArray();
+        var isLeftBehind = recorded.Count > 0 && existing.Length == 0;
+        var cause = isLeftBehind ? "That namespace was deleted, and keeps the ID for a day in case it is restored. " : "";
         // A PicoEndpoint keeps its ID for its own namespace, also from others that the record lists.
-        var isShareable = !IsClaimedElsewhere(pod, id);
-        var staying = isShareable ? registry.Find(id)?.Namespaces ?? [] : [];
-        var command = IdRegistry.CommandFor(registry.Key, id, [.. staying, pod.Key.Namespace]);
-        return $"Use a different ID{where}. To {(isShareable ? "share the ID" : "move the ID here")}, an administrator runs: {command}";
+        var isShareable = !isLeftBehind && !IsClaimedElsewhere(pod, id);
+        var command = IdRegistry.CommandFor(registry.Key, id, [.. isShareable ? existing : [], pod.Key.Namespace]);
+        return $"{cause}Use a different ID{where}. To {(isShareable ? "share the ID" : "move the ID here")}, an administrator runs: {command}";
     }
 
     private static string NamespacesOf(IEnumerable<AgentPod> pods) =>

@@ -18,6 +18,8 @@ internal static class AgentAdvice
     {
         if (fault.Reason == Fault.Refused && endpoint is { Spec.IdTemplate: not null })
             return $"{fault.Text.TrimEnd('.')}. If that ID is wrong, correct the chart value clusterName";
+        if (fault.Reason == Fault.NoKeys)
+            return $"{fault.Text}. Ask your Pico administrator to set auth.clients, or list ServiceAccounts in 'clients' (docs/teams.md)";
         var remedy = fault.IsOfService
             ? ForService(fault.Code, endpoint)
             : ForServer(fault.Code, isSidecar: endpoint is not { IsForService: true }, hasOwnServer);

@@ -1,5 +1,4 @@
 using k8s.Models;
-using Pico.Core.Addresses;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Resources;
 
@@ -22,7 +21,7 @@ internal static class AnnotationDrift
         var isInjected = pod.GetLabel(PicoNames.Agent) == PicoNames.Sidecar && OptionOf(SidecarLayout.Agent.Find(pod.Spec), "drain-key").Length > 0;
         var exposed = EndpointsOf(pod);
         var written = pod.GetAnnotation(PicoNames.Endpoints)?.Trim() ?? "";
-        var wanted = clusterName.ResolveAll(written).Endpoints;
+        var wanted = clusterName.ResolveAll(EndpointsAnnotation.Resolve(written, pod.Spec, pod.Namespace() ?? "").Endpoints).Endpoints;
         if (!isInjected || exposed == wanted || (exposed.Length == 0 && WasInvalid(pod, PicoNames.Endpoints)))
             return null;
         var cause = ClusterName.IsIn(written) ? $"{PicoNames.Endpoints} or the chart's value clusterName" : PicoNames.Endpoints;
@@ -34,7 +33,7 @@ internal static class AnnotationDrift
         if (pod.GetLabel(PicoNames.Forwarder) != PicoNames.Sidecar || SidecarLayout.Forwarder.Find(pod.Spec)?.Args is not ["forward", ..] arguments)
             return null;
         var wanted = pod.GetAnnotation(ForwardAnnotation.Name)?.Trim() ?? "";
-        var ports = ForwardedPort.Parse([wanted], []).Select(ForwardAnnotation.Write).ToHashSet();
+        var ports = ForwardAnnotation.Parse(wanted, pod.Namespace() ?? "", []).Select(ForwardAnnotation.Write).ToHashSet();
         var forwarded = arguments.Skip(1).ToList();
         // The injector leaves out the ports that are not allowed.
         var isApplied = WasInvalid(pod, ForwardAnnotation.Name) ? ports.IsSupersetOf(forwarded) : ports.SetEquals(forwarded);

@@ -66,7 +66,7 @@ internal sealed class ClusterView
         {
             var everything = new ListQuery(@namespace);
             var first = _informers.Count;
-            Watch(ResourceTypes.PicoEndpoints, everything, endpoint => Read(endpoint, clusterName), Endpoints);
+            Watch(ResourceTypes.PicoEndpoints, everything, endpoint => Read(endpoint, options), Endpoints);
             Watch(ResourceTypes.Pods, everything, pod => AgentPod.Of(pod, clusterName), Pods);
             Watch(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), Trim, ConfigMaps);
             Watch(ResourceTypes.Deployments, everything with { LabelSelector = PicoNames.ManagedSelector }, GatewayState.Of, Gateways, isOptional: !options.ServiceRefs);
@@ -219,9 +219,17 @@ internal sealed class ClusterView
     private string? MarkInStatus(string @namespace) =>
         LocalEndpoints.In(@namespace).Where(e => e.IsForSidecars).Select(Releases.MarkOf).Min(StringComparer.Ordinal);
 
-    private static PicoEndpoint Read(PicoEndpoint endpoint, ClusterName clusterName)
+    private static PicoEndpoint Read(PicoEndpoint endpoint, ControllerOptions options)
     {
-        clusterName.Resolve(endpoint);
+        new ClusterName(options.ClusterName).Resolve(endpoint);
+        endpoint.Spec.ClientsProblem = options switch
+        {
+            { HasLocalServers: false } =>
+                "has no effect in a workload cluster: remove it, and list the ServiceAccounts in this cluster's PicoWorkloadCluster, under spec.endpoints",
+            { Agent.ClientAudience.Length: 0 } =>
+                "requires servers that accept ServiceAccounts: ask your Pico administrator to set auth.serviceAccounts.enabled, or use access.token",
+            _ => null,
+        };
         endpoint.SetsProtocol = endpoint.IsForService && EndpointMetadata.IsProtocolInManifest(endpoint);
         endpoint.Metadata.ManagedFields = null;
         endpoint.Metadata.Annotations = null;

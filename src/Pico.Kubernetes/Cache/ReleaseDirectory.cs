@@ -118,6 +118,9 @@ internal sealed partial class ReleaseDirectory
     /// <summary>The release that the namespace's label names; null if it names none.</summary>
     public string? ChosenBy(string @namespace) => LabelsOf(@namespace)?.GetValueOrDefault(PicoNames.Release) is { Length: > 0 } name ? name : null;
 
+    /// <summary>True if the namespace is known not to exist. False also if the controller may not list namespaces.</summary>
+    public bool IsDeleted(string @namespace) => SeesWebhooks && LabelsOf(@namespace) is null;
+
     /// <summary>True if a release of that name is known to watch the namespace.</summary>
     public bool IsAtWork(string release, string @namespace) => Find(release)?.Watches(@namespace) == true;
 

@@ -163,10 +163,12 @@ public sealed partial class EndpointClaims : IEndpointClaims
             var former = Find(endpointId);
             var owner = _index.Owner(endpointId);
             var claim = new EndpointClaim(owner?.Key.Namespace, _index.Policy(endpointId), RemoteOf(owner));
+            if (owner is { IsRemote: false, Spec.HasClients: true })
+                claim = claim with { Clients = PicoEndpointPolicy.ClientsOf(owner.Spec) };
             var isUnclaimed = claim == EndpointClaim.None && !_index.IsHeld(endpointId);
             if (keepsAccess && isUnclaimed && former.Policy.Access.Restricts)
             {
-                claim = claim with { Policy = new() { Access = former.Policy.Access } };
+                claim = claim with { Policy = new() { Access = former.Policy.Access, HasClients = former.Policy.HasClients } };
                 BackgroundTask.Watch(ForgetLaterAsync(endpointId, claim), "forgetting an access rule");
             }
 

@@ -34,7 +34,7 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
     public static EndpointReadiness Of(PicoEndpoint endpoint, Programming programming, ClusterView view, bool asksAgents)
     {
         var agents = view.EndpointPods.PodsOf(endpoint).Where(p => programming.Reason != Programming.NotAccepted && p.IsLive && p.Serves(endpoint))
-            .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, view.ReportOf(p), endpoint, asksAgents)).ToList();
+            .OrderBy(p => p.Key.Name, StringComparer.Ordinal).Select(p => Judge(p, endpoint, view, asksAgents)).ToList();
         // Agents that run go on serving when their Deployment cannot be changed.
         if (!programming.IsDone && !(agents.Count > 0 && programming.Reason == Programming.Refused))
             return NotProgrammed(programming, agents.Count);
@@ -119,10 +119,17 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
 
     private static string? RevisionOf(AgentPod pod) => pod.Labels.GetValueOrDefault("pod-template-hash");
 
-    private static Judged Judge(AgentPod pod, AgentReport? report, PicoEndpoint endpoint, bool asksAgents)
+    private static Judged Judge(AgentPod pod, PicoEndpoint endpoint, ClusterView view, bool asksAgents)
     {
-        var endpointId = endpoint.Spec.EndpointId!;
+        var (endpointId, report) = (endpoint.Spec.EndpointId!, view.ReportOf(pod));
+        var hasOwnServer = endpoint.IsForService ? endpoint.Spec.Server is not null : pod.Server.Length > 0;
+        var doubt = report?.Doubt ?? "";
         var fault = pod.UnpulledImage.Length > 0 ? new(ImageNotPulled, $"the agent image {pod.UnpulledImage} cannot be pulled") : report?.FaultOf(endpointId);
+        // Clients may have been listed since the agent registered. For servers elsewhere, the controller cannot see that.
+        if (fault is { Reason: Fault.NoKeys } && (hasOwnServer || !view.Remote.HasServers))
+            (doubt, fault) = ($"unless the servers list clients for it, {fault.Text}", null);
+        else if (fault is { Reason: Fault.NoKeys } && endpoint.Spec.HasClients)
+            fault = null;
         if (FindObstacle(pod) is { } obstacle && fault?.Reason is not (Fault.NotConnected or Fault.Refused))
             fault = new(PodNotReady, obstacle);
         var unmountedCa = pod.Trouble == ContainerCreating ? endpoint.Spec.ServiceCa : null;
@@ -130,10 +137,9 @@ internal sealed record EndpointReadiness(string Reason, string Message, int Serv
             fault ??= new(AgentsNotReady, unmountedCa is null ? pod.Trouble : AgentAdvice.ForUnmountedCa(unmountedCa));
         else if (report is null && asksAgents && pod.Address is not null)
             fault ??= new(Checking, "its agent has not been checked yet");
-        var hasOwnServer = endpoint.IsForService ? endpoint.Spec.Server is not null : pod.Server.Length > 0;
         if (fault is not null)
             fault = fault with { Text = AgentAdvice.Explain(fault, endpoint, hasOwnServer) };
-        return new(pod, fault, report?.Doubt ?? "", IsSilent: report is { Endpoints: null }, MayLackCa: unmountedCa is not null);
+        return new(pod, fault, doubt, IsSilent: report is { Endpoints: null }, MayLackCa: unmountedCa is not null);
     }
 
     private static EndpointReadiness WithoutAgents(PicoEndpoint endpoint, ClusterView view)

@@ -146,7 +146,9 @@ internal sealed class EndpointIndex(string home = "")
             return EndpointPolicy.None;
         // The rule of one that is being deleted is not that of its successor, and agents of both may be there.
         var isInDoubt = PicoEndpointRules.Problems(oldest.Spec).Count > 0 || (oldest.Metadata.DeletionTimestamp is not null && owner is not null);
-        return isInDoubt ? new() { Access = AccessRule.Nobody } : PicoEndpointPolicy.ForServers(oldest);
+        return isInDoubt
+            ? new() { Access = AccessRule.Nobody, HasClients = oldest.Spec.HasClients || owner is { Spec.HasClients: true } }
+            : PicoEndpointPolicy.ForServers(oldest);
     }
 
     /// <summary>The record to write into the resource's status; null if none is due. Writing it does not change the order of the claims.</summary>

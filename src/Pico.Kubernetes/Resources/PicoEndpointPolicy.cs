@@ -1,5 +1,6 @@
 using System.Globalization;
 using Pico.Core.Endpoints;
+using Pico.Model.Customers;
 
 namespace Pico.Kubernetes.Resources;
 
@@ -11,6 +12,9 @@ internal static class PicoEndpointPolicy
 
     /// <summary>What a valid spec asks for, with <c>local</c> left to the agent.</summary>
     public static EndpointPolicy Of(PicoEndpointSpec spec) => Read(spec, []);
+
+    /// <summary>The ServiceAccounts that a valid spec lists.</summary>
+    public static IReadOnlyList<string> ClientsOf(PicoEndpointSpec spec) => spec.HasClients ? ReadClients(spec, []) : [];
 
     /// <summary>What a valid resource asks of the servers of its own cluster.</summary>
     public static EndpointPolicy ForServers(PicoEndpoint endpoint)
@@ -36,7 +40,24 @@ internal static class PicoEndpointPolicy
         var policy = Read(spec, problems).At(spec.ServiceRef is null ? "localhost:65535" : LongestService, spec.UsesTls);
         if (policy.Check(isHttp: true) is { } problem)
             problems.Add($"{(spec.Setting("access") is null ? "spec" : "spec.access.networks")}: {problem}");
+        if (spec.HasClients)
+            CheckClients(spec, problems);
     }
+
+    private static void CheckClients(PicoEndpointSpec spec, List<string> problems)
+    {
+        ReadClients(spec, problems);
+        if (spec.ClientsProblem is { } unsupported)
+            problems.Add($"spec.access.clients {unsupported}");
+        if (spec.Remote is not null)
+            problems.Add("spec.access.clients cannot be used with spec.remote: list the ServiceAccounts in a PicoCustomer or PicoWorkloadCluster");
+        else if (spec.Server is not null || spec.TokenSecretRef is not null)
+            problems.Add("spec.access.clients cannot be used with spec.server or spec.tokenSecretRef, "
+                + "because listed clients reach only agents that log in here with their ServiceAccount: remove those fields, or use access.token");
+    }
+
+    private static IReadOnlyList<string> ReadClients(PicoEndpointSpec spec, List<string> problems) =>
+        CustomerClients.ReadFrom(spec.Setting("access")!.Value, "spec.access", problems);
 
     private static EndpointPolicy Read(PicoEndpointSpec spec, List<string> problems) =>
         PolicyFields.Read(spec.Setting, "spec", isTcp: spec.Protocol == "TCP", problems);

@@ -23,6 +23,14 @@ internal sealed class PicoEndpointSpec
     [JsonIgnore]
     public string? IdKeptBecause { get; set; }
 
+    /// <summary>Why this release cannot honor <c>access.clients</c>; null if it can, or was not asked.</summary>
+    [JsonIgnore]
+    public string? ClientsProblem { get; set; }
+
+    /// <summary>True if <c>access</c> has the key <c>clients</c>, valid or not.</summary>
+    [JsonIgnore]
+    public bool HasClients => Core.Endpoints.PolicyFields.HasClients(Setting("access"));
+
     /// <summary>HTTP (the default), H2C, HTTPS, H2 or TCP.</summary>
     [JsonPropertyName("protocol")]
     public string? Protocol { get; set; }

@@ -48,8 +48,9 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
 
     private static Verdict OfOwner(PicoEndpointSpec spec)
     {
+        var audience = spec.HasClients ? " Only the ServiceAccounts in spec.access.clients, and tokens that list the exact ID, can reach the endpoint." : "";
         if (spec.IdKeptBecause is null)
-            return new(true, "Accepted", "The spec is valid and the endpoint ID has no conflicts.");
+            return new(true, "Accepted", $"The spec is valid and the endpoint ID has no conflicts.{audience}");
         var invalid = OfLostName(spec);
         var note = $"Until then, the agents keep the ID {spec.EndpointId}. Any other change to the spec takes the endpoint offline.";
         return invalid with { Message = $"{invalid.Message} {note}", KeepsAgents = true };

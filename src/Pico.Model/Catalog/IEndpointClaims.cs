@@ -44,6 +44,9 @@ public sealed record EndpointClaim(string? Namespace, EndpointPolicy Policy, Rem
 {
     /// <summary>No PicoEndpoint names the ID.</summary>
     public static EndpointClaim None { get; } = new(Namespace: null, EndpointPolicy.None, Remote: null);
+
+    /// <summary>The <c>access.clients</c> of the PicoEndpoint that has the ID. Unlike <see cref="Policy"/>, they end with it.</summary>
+    public IReadOnlyList<string> Clients { get; init; } = [];
 }
 
 /// <summary>An endpoint that agents outside the cluster serve.</summary>

@@ -1,6 +1,10 @@
+using System.Text.Json;
+using Pico.Core.Endpoints;
+using Pico.Core.Files;
+
 namespace Pico.Model.Customers;
 
-/// <summary>Validates and matches a record's <c>clients</c>, the ServiceAccounts whose pods may reach the customer.</summary>
+/// <summary>Validates and matches <c>clients</c>: the ServiceAccounts whose pods may reach a customer, an item or a PicoEndpoint.</summary>
 public static class CustomerClients
 {
     /// <summary>The maximum number of clients per record.</summary>
@@ -17,6 +21,19 @@ public static class CustomerClients
         text?.Split('/') is [var @namespace, { Length: <= MaxAccount } name]
         && IsNamespace(@namespace)
         && (name == "*" || name.Split('.').All(IsLabel));
+
+    /// <summary>Reads the list in a PicoEndpoint's <paramref name="access"/>. An empty list admits nobody, and a blank one is an error.</summary>
+    public static IReadOnlyList<string> ReadFrom(JsonElement access, string path, ICollection<string> problems)
+    {
+        ArgumentNullException.ThrowIfNull(problems);
+        var found = new List<string>();
+        var fields = new FieldReader(access, path, found);
+        if (fields.Find(PolicyFields.ClientsKey) is null)
+            found.Add($"{path}.clients is blank: specify a list such as [jobs/sync], or [] to admit no ServiceAccount");
+        var items = fields.Texts(PolicyFields.ClientsKey, MaxItems, IsItem, Rule);
+        found.ForEach(problems.Add);
+        return items;
+    }
 
     /// <summary>True if one of <paramref name="items"/> admits <paramref name="account"/>, which is <c>NAMESPACE/NAME</c>. Allocates nothing.</summary>
     public static bool Admit(IReadOnlyList<string> items, string account)

@@ -176,6 +176,8 @@ public static class CustomerRules
         if (policy.Host == EndpointPolicy.Local || policy.Origin == EndpointPolicy.Local)
             problems.Add(
                 $"{fields.Path}: only the agent can resolve 'local': set explicit hostHeader and origin values, or set them in the agent's config file");
+        if (policy.HasClients)
+            problems.Add($"{fields.Path}.access.clients applies only to a PicoEndpoint: list the ServiceAccounts in spec.clients instead");
         if (policy.Check(isHttp: true) is { } problem)
             problems.Add($"{fields.Path}: {problem}");
         return policy;

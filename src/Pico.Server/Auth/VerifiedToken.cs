@@ -93,8 +93,8 @@ internal sealed record VerifiedToken
     public string AccountNamespace { get; init; } = "";
 
     /// <summary>
-    /// True for a ServiceAccount that comes as a client (<see cref="ClientAccounts"/>). It reaches only what a record lists it for, and there only
-    /// agents that have logged in with that record's secret.
+    /// True for a ServiceAccount that comes as a client (<see cref="ClientAccounts"/>). It reaches only what a resource lists it for, and there only
+    /// that resource's own agents.
     /// </summary>
     public bool IsClientAccount { get; init; }
 

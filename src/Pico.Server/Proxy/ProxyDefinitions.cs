@@ -92,8 +92,8 @@ internal static class ProxyDefinitions
         .Include(TokenAuthDefinitions.Of("proxy.auth", "clients"), o => o.Auth)
         .Add(
             "proxy.client-audience", OptionTypes.AnyText, o => o.ClientAudience, (o, v) => o.ClientAudience = v,
-            "Token audience that this cluster's ServiceAccounts must use for CONNECT or 'pico forward'. The PicoCustomer or PicoWorkloadCluster "
-            + "must list the account in 'clients'. Works without proxy.auth. Disabled if unset.")
+            "Token audience that this cluster's ServiceAccounts must use for CONNECT or 'pico forward'. The PicoEndpoint, PicoCustomer or "
+            + "PicoWorkloadCluster must list the account in 'clients'. Works without proxy.auth. Disabled if unset.")
         .Add(
             "proxy.open-endpoints",
             OptionTypes.List(OptionTypes.MatchingInForce("endpoint", "an endpoint ID, or a prefix such as status-*", text => EndpointPatterns.TryParse([text], out _, out _))),

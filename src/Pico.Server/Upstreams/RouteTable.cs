@@ -122,6 +122,8 @@ internal sealed class RouteTable
         {
             if (!_endpoints.TryGetValue(endpointId, out endpoint))
                 return;
+            foreach (var upstream in endpoint.Upstreams)
+                (upstream as LocalUpstream)?.Classify(Catalog);
             if (SetPolicy(endpoint, endpoint.Upstreams))
                 only = null;
         }
@@ -267,6 +269,7 @@ internal sealed class RouteTable
     private EndpointUpstreams? Put(Upstream upstream, out bool isChangedHere)
     {
         upstream.Pools = Pools;
+        (upstream as LocalUpstream)?.Classify(Catalog);
         var id = upstream.EndpointId;
         var isNew = !_endpoints.TryGetValue(id, out var endpoint);
         if (upstream.Proximity == Proximity.Here && endpoint is not { IsHere: true })
@@ -303,7 +306,7 @@ internal sealed class RouteTable
             return false;
         endpoint.Policy = policy;
         // Nodes that do not know the rule close their idle streams for this, and get no new ones.
-        if ((policy.Access.Restricts && !former.Access.Restricts) || (policy.IsPrivate && !former.IsPrivate))
+        if ((policy.Access.Restricts && !former.Access.Restricts) || (policy.IsHidden && !former.IsHidden))
             endpoint.Withdrawals = ++_withdrawals;
         return endpoint.IsHere;
     }

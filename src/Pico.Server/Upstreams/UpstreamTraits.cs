@@ -36,4 +36,10 @@ internal enum UpstreamTraits : ushort
     /// Only nodes say this, to each other.
     /// </summary>
     WatchedWhileIdle = 1024,
+
+    /// <summary>
+    /// The agent has a ServiceAccount of the namespace whose PicoEndpoint has <c>access.clients</c>. Only nodes say this, to each other.
+    /// A stream asks for such an agent as it does for one <see cref="OfCustomer"/>. The bit above this one means something else in a route.
+    /// </summary>
+    OfListingNamespace = 2048,
 }

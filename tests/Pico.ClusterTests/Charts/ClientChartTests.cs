@@ -8,6 +8,7 @@ public sealed class ClientChartTests
     [Theory]
     [InlineData("{}", "pico", "pico-clients.pico.pico")]
     [InlineData("{}", "staging", "pico-clients.staging.pico")]
+    [InlineData("injector: {enabled: false}", "pico", "pico-clients.pico.pico")]
     [InlineData("auth: {serviceAccounts: {enabled: false}}", "pico", null)]
     public async Task Audience_NamesTheRelease_AndIsTheSameForServerAndController(string values, string @namespace, string? audience)
     {

@@ -34,6 +34,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
         ["docs/upgrade.md"] = "follows the other guides: GuideValuesTests",
         ["docs/sidecars.md"] = "restarts the workloads of all namespaces: RestartCommandTests",
+        ["docs/teams.md"] = "needs users who may only edit their namespace: TeamsGuideTests",
         ["docs/backup.md"] = "needs a release with customers: RestoreTests",
         ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
         ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",

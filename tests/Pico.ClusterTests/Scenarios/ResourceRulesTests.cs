@@ -32,7 +32,8 @@ public sealed class ResourceRulesTests(PicoRelease pico)
             (Pods + "idleTimeout: soon", "must be a duration up to 24h"),
             (Pods + "healthCheck: {interval: 50ms}", "must be a duration from 100ms to 24h"),
             ("serviceRef: {name: web, port: 0}", "(1 to 65535) or port name"),
-            (Pods + "access: {tokn: true}", "specify at least one of 'token', 'basic', 'preflight' or 'networks'"),
+            (Pods + "access: {tokn: true}", "specify at least one of 'token', 'basic', 'preflight', 'networks' or 'clients'"),
+            (Service + "tokenSecretRef: {name: token}, access: {clients: [jobs/sync]}", "omit remote, server and tokenSecretRef"),
             (Pods + "access: {networks: [10.0.0.0/33]}", "at most 32, or 128"),
             (Pods + "access: {networks: ['::/129']}", "at most 32, or 128"),
         ];

@@ -19,6 +19,7 @@ public sealed class DocumentedCommandsTests
         ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/picoendpoint.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
+        ["docs/teams.md"] = "needs a cluster: TeamsGuideTests of Pico.ClusterTests",
         ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
         ["docs/backup.md"] = "needs a cluster: RestoreTests of Pico.ClusterTests",
         ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",

@@ -35,7 +35,7 @@ public sealed class TcpAlertsTests(Browser browser)
         await page.ShowsAsync("#problem-list li:has-text('jobs/sync'):has-text('made-up-19')", Patience);
 
         await LockOutAsync(scene);
-        const string LockedOut = "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster";
+        const string LockedOut = "ServiceAccount jobs/sync is not in 'clients' of the PicoEndpoint, PicoCustomer or PicoWorkloadCluster";
         await page.ShowsAsync($"#problem-list li:has-text('acme'):has-text(\"{LockedOut}\")", Patience);
         await page.ShowsAsync("#customers tr[data-state=connected]:has-text('client not allowed')", Patience);
         await StatusAsync(scene, $@"customer acme +warning [^\n]*{LockedOut}");

@@ -63,6 +63,10 @@ internal sealed class ChainScene : IAsyncDisposable
 
     public void Apply(string name, object spec) => _api.Put(Resources + name, JsonSerializer.Serialize(new { spec }));
 
+    /// <summary>Applies a PicoEndpoint of the servers' own cluster, whose spec is JSON.</summary>
+    public void ApplyEndpoint(string @namespace, string name, string spec) =>
+        _api.Put($"/apis/pico.dev/v1alpha1/namespaces/{@namespace}/picoendpoints/{name}", $$"""{"spec": {{spec}} }""");
+
     public void Delete(string name) => _api.Remove(Resources + name);
 
     /// <summary>Sets the token with which servers call the API server, and the keys that it lists. Call it before they start.</summary>

@@ -8,7 +8,7 @@ public sealed class TcpWarningsTests
 
     [Theory]
     [InlineData(TcpWarnings.Unlisted, "jobs/sync", 4334,
-        "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so 4,334 connections to db were refused.")]
+        "ServiceAccount jobs/sync is not in 'clients' of the PicoEndpoint, PicoCustomer or PicoWorkloadCluster, so 4,334 connections to db were refused.")]
     [InlineData(TcpWarnings.NotAdmitted, "ann", 1, "Client ann does not have access, so 1 connection to db was refused.")]
     [InlineData(TcpWarnings.NodeLost, "", 12, "12 connections to db were dropped when a server failed or became unreachable.")]
     [InlineData(TcpWarnings.NodeStopped, "", 12, "12 connections to db were dropped when a server stopped.")]

@@ -112,7 +112,7 @@ spec:
             {{- with include "pico.agentServerName" . }}
             - --agent.server-name={{ . }}
             {{- end }}
-            {{- if and .Values.injector.enabled (include "pico.clientAudience" .) }}
+            {{- if include "pico.clientAudience" . }}
             - --agent.client-audience={{ include "pico.clientAudience" . }}
             - --agent.proxy-url={{ include "pico.proxyUrl" . }}
             {{- with and .Values.server.tls.proxySecret $agent.serverCa }}

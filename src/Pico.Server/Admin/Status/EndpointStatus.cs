@@ -73,7 +73,7 @@ public sealed record EndpointStatus
     /// <summary>The PicoWorkloadCluster whose <c>spec.endpoints</c> has it; null if none has, and in a list without <c>scope=cluster</c>.</summary>
     public string? WorkloadCluster { get; init; }
 
-    /// <summary>The ServiceAccounts that the item in <see cref="WorkloadCluster"/> lists. Null without such an item, and in a list of endpoints.</summary>
+    /// <summary>The ServiceAccounts that its PicoEndpoint or its workload cluster's item lists. Null otherwise, and in a list of endpoints.</summary>
     public IReadOnlyList<string>? Clients { get; init; }
 
     /// <summary>Since when it is offline, and who served it last; null in every other state.</summary>

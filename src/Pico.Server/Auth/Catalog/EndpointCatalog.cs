@@ -88,8 +88,12 @@ internal sealed class EndpointCatalog : IDisposable
         var other => _clusters.Snapshot.Rules.FindSite(endpointId, needsName: other.ResourceNamespace is not null) ?? SiteId.Others,
     };
 
-    /// <summary>True if this server has not been able to list the workload clusters, and no customer has <paramref name="endpointId"/>.</summary>
-    public bool MayBeUnlistedItem(string endpointId) => _clusters.AwaitsList && !Find(endpointId).IsReserved;
+    /// <summary>True if this server has yet to list the workload clusters or the PicoEndpoints, and one of those may list clients for the ID.</summary>
+    public bool MayLackClientsOf(string endpointId)
+    {
+        var awaitsList = _clusters.AwaitsList || ClaimSource is { Known.IsCompleted: false };
+        return awaitsList && Find(endpointId) is { IsReserved: false, HasResourceClients: false };
+    }
 
     /// <summary>True if the entry for <paramref name="endpointId"/> has <c>from</c>, and no controller makes a network policy of it.</summary>
     public bool HasUnenforcedFrom(string endpointId) => _customers.IsOfFile && Find(endpointId).Entry is { HasFrom: true };

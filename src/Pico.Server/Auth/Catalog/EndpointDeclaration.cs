@@ -30,8 +30,17 @@ internal readonly struct EndpointDeclaration(WorkloadClusterItem? item, Customer
     /// <summary>The <see cref="Entry"/>, or that of a customer that has lost the ID to pods. It still governs the open streams of its agents.</summary>
     public CustomerEndpoint? AgentsEntry => item is null ? customer?.Entry : item.Entry;
 
-    /// <summary>The ServiceAccounts that may reach the agents of <see cref="AgentsEntry"/>. They reach no other agent.</summary>
-    public IReadOnlyList<string> Clients => item?.Clients ?? customer?.Clients ?? [];
+    /// <summary>True if a PicoEndpoint's <c>access.clients</c> protects the ID. If that resource is invalid or gone, it lists nobody.</summary>
+    public bool HasResourceClients => !IsReserved && ResourcePolicy.HasClients;
+
+    /// <summary>
+    /// The ServiceAccounts that may reach the ID. They reach only the agents of <see cref="AgentsEntry"/>, or with <see cref="HasResourceClients"/>
+    /// those that pass <see cref="IsListingNamespace"/>.
+    /// </summary>
+    public IReadOnlyList<string> Clients => HasResourceClients ? resource.Clients : item?.Clients ?? customer?.Clients ?? [];
+
+    /// <summary>The <see cref="Clients"/>, without those of a customer that has lost the ID.</summary>
+    public IReadOnlyList<string> OwnersClients => IsReserved || HasResourceClients ? Clients : [];
 
     /// <summary>True if the owner's item or entry is not public. That holds whatever credential its agents have.</summary>
     public bool IsPrivate => item?.IsPrivate ?? Entry is { IsPublic: false };
@@ -61,10 +70,18 @@ internal readonly struct EndpointDeclaration(WorkloadClusterItem? item, Customer
     public EndpointPolicy Policy => WithEntry(ResourcePolicy);
 
     /// <summary>The rule for open streams. Only an invalid PicoEndpoint admits nobody: it refuses new clients, but was not meant to end a session.</summary>
-    public AccessRule StreamRule => WithEntry(ResourcePolicy.Access.Networks is [] ? EndpointPolicy.None : ResourcePolicy).Access;
+    public AccessRule StreamRule => WithEntry(StreamPolicy).Access;
+
+    /// <summary>True if an open stream needs a client that names the ID in full, or is listed for it. See <see cref="StreamRule"/>.</summary>
+    public bool IsPrivateForStreams => IsPrivate || StreamPolicy.HasClients;
+
+    private EndpointPolicy StreamPolicy => ResourcePolicy.Access.Networks is [] ? EndpointPolicy.None : ResourcePolicy;
 
     // A tenant's PicoEndpoint has no say in an item's ID. Only administrators write a remote one.
     private EndpointPolicy ResourcePolicy => resource is null || (item is not null && Remote is null) ? EndpointPolicy.None : resource.Policy;
+
+    /// <summary>True if <paramref name="namespaceName"/> has the PicoEndpoint that lists the <see cref="Clients"/>.</summary>
+    public bool IsListingNamespace(string namespaceName) => HasResourceClients && ResourceNamespace == namespaceName;
 
     private EndpointPolicy WithEntry(EndpointPolicy claimed) => Entry?.Policy is { } entered && entered != claimed ? claimed.Under(entered) : claimed;
 }

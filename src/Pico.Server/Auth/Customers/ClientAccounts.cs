@@ -11,8 +11,8 @@ namespace Pico.Server.Auth.Customers;
 
 /// <summary>
 /// Verifies the tokens of ServiceAccounts that are clients of the client proxy or <c>forward</c>.
-/// Such a token counts as explicitly naming the endpoints of each record
-/// whose <c>clients</c> lists its account. Every check reads the current records, so changes also apply to connected clients.
+/// Such a token counts as explicitly naming the endpoints of each resource
+/// whose <c>clients</c> lists its account. Every check reads the current resources, so changes also apply to connected clients.
 /// </summary>
 /// <param name="settings">Has the audience of these tokens, and the cluster's keys.</param>
 /// <param name="proxy">The proxy port's token verifier. Its revocation list and refusal counts cover ServiceAccounts too.</param>
@@ -65,9 +65,9 @@ internal sealed class ClientAccounts(
 
     /// <summary>Why <paramref name="token"/> does not reach <paramref name="endpointId"/>. The text is the same whether or not that exists.</summary>
     public static string ExplainUnlisted(VerifiedToken token, string endpointId) =>
-        $"no PicoCustomer or PicoWorkloadCluster lists {token.Account} for the endpoint '{endpointId}'. "
-        + $"Check the ID's spelling, and add 'clients: [{token.Account}]' to the PicoCustomer's spec, "
-        + "or to the item in the PicoWorkloadCluster's spec.endpoints";
+        $"no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists {token.Account} for the endpoint '{endpointId}'. "
+        + $"Check the ID's spelling, and ask its owner to add 'clients: [{token.Account}]' to the PicoEndpoint's spec.access, "
+        + "the PicoCustomer's spec, or the item in the PicoWorkloadCluster's spec.endpoints";
 
     private TokenResult? FindWait()
     {

@@ -42,9 +42,9 @@ internal sealed class OtherNodes(ICluster cluster, RouteTable routes, TimeProvid
         foreach (var round in rounds)
             yield return round;
 
-        bool Fits(Upstream upstream) => upstream is { Protocol: EndpointProtocol.Tcp, AgentKey: 0 } && (!isAccount || upstream.LeadsToCustomer);
+        bool Fits(Upstream upstream) => upstream is { Protocol: EndpointProtocol.Tcp, AgentKey: 0 } && (!isAccount || upstream.ServesAccounts);
 
-        // The peer itself ensures that a ServiceAccount reaches only a customer's agent.
+        // The peer itself ensures that a ServiceAccount reaches only the agents of the resource that lists it.
         RemoteUpstream Unrouted(PeerNode peer) =>
             new(peer, endpointId, agentKey: 0, new(EndpointProtocol.Tcp, 1), time) { Traits = isAccount ? UpstreamTraits.OfCustomer : UpstreamTraits.None };
     }

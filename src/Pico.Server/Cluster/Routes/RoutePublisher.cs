@@ -116,7 +116,7 @@ internal sealed partial class RoutePublisher
         var concerned = onlyAgent is { } changed ? [changed] : announced ?? [];
         ulong[] gone = [.. concerned.Where(agent => !agents.ContainsKey(agent))];
 
-        var clients = HasCustomer(here) && _streams.ClientsOf(endpointId) is { Count: > 0 } items ? ClientHashes.Of(items) : null;
+        var clients = ServesAccounts(here) && _streams.ClientsOf(endpointId) is { Count: > 0 } items ? ClientHashes.Of(items) : null;
         var fits = clients is null || TrySet(ClientsKey.Of(endpointId), clients.Value);
         foreach (var (agent, upstreams) in agents)
         {
@@ -185,11 +185,11 @@ internal sealed partial class RoutePublisher
         return agents;
     }
 
-    private static bool HasCustomer(ReadOnlySpan<Upstream> here)
+    private static bool ServesAccounts(ReadOnlySpan<Upstream> here)
     {
         foreach (var upstream in here)
         {
-            if (upstream.LeadsToCustomer)
+            if (upstream.ServesAccounts)
                 return true;
         }
 
@@ -197,12 +197,12 @@ internal sealed partial class RoutePublisher
     }
 
     // A session stays with its agent. A destination that one agent has refused is worth a try at another, but not by another way to the same.
-    // A ServiceAccount may use a customer's agent, but not one with a JWT beside it.
+    // A ServiceAccount may use the owner's agent, but not one with a JWT beside it.
     private static bool NeedsRoutesByAgent(EndpointUpstreams endpoint, ReadOnlySpan<Upstream> here)
     {
         foreach (var upstream in here)
         {
-            if (upstream.TakesDestinations || upstream.LeadsToCustomer != here[0].LeadsToCustomer)
+            if (upstream.TakesDestinations || upstream.ServesAccounts != here[0].ServesAccounts)
                 return true;
         }
 
@@ -220,15 +220,15 @@ internal sealed partial class RoutePublisher
 
     private RouteValue RouteOf(ReadOnlySpan<Upstream> upstreams, ushort withdrawals)
     {
-        var traits = upstreams[0].Traits | UpstreamTraits.Silent | UpstreamTraits.WatchedWhileIdle;
+        var traits = upstreams[0].Traits | UpstreamTraits.Silent | UpstreamTraits.WatchedWhileIdle | UpstreamTraits.OfListingNamespace;
         byte recoveries = 0;
         foreach (var upstream in upstreams)
         {
-            traits &= upstream.Traits | upstream.PathTraits();
+            traits &= upstream.Traits | upstream.PathTraits() | (upstream.IsOfListingNamespace ? UpstreamTraits.OfListingNamespace : 0);
             recoveries += (upstream as LocalUpstream)?.Recoveries ?? 0;
         }
 
-        if (_streams.AdmitsAccounts && traits.HasFlag(UpstreamTraits.OfCustomer))
+        if (_streams.AdmitsAccounts && (traits & (UpstreamTraits.OfCustomer | UpstreamTraits.OfListingNamespace)) != 0)
             traits |= UpstreamTraits.TellsClients;
         return new RouteValue(upstreams[0].Protocol, upstreams.Length, withdrawals, traits)
         {

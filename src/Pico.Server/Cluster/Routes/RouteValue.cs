@@ -11,7 +11,7 @@ namespace Pico.Server.Cluster.Routes;
 /// the policy or the sole agent, and more may follow.
 /// <code>
 ///   protocol (1) │ count (2) │ withdrawals (2) │ traits, 0x40 for "private", 0x80 for "by agent" (1) │ length (2) │ policy │ sole agent (8)
-///   │ the high byte of the traits (1) │ recoveries (1)
+///   │ the high byte of the traits, 0x10 for "has clients" (1) │ recoveries (1)
 /// </code>
 /// </summary>
 /// <param name="Protocol">What they speak.</param>
@@ -30,6 +30,9 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
 
     private const byte PrivateBit = 0x40;
     private const byte ByAgentBit = 0x80;
+
+    // Not PrivateBit, for which every server refuses the agents of pods.
+    private const byte HasClientsBit = 0x10;
 
     /// <summary>What they ask for together.</summary>
     public EndpointPolicy Policy { get; init; } = EndpointPolicy.None;
@@ -50,7 +53,7 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         // Policies that fit alone may not fit together. A part of the rule would let in whom the whole keeps out.
         if (policy.Length > EndpointPolicy.MaxLength)
             policy = new EndpointPolicy { Access = AccessRule.Nobody }.Encode();
-        var moreTraits = (byte)((int)Traits >> 8);
+        var moreTraits = (byte)(((int)Traits >> 8) | (Policy.HasClients ? HasClientsBit : 0));
         var lastBytes = Recoveries != 0 ? 2 : moreTraits != 0 ? 1 : 0;
         var afterPolicy = lastBytes > 0 || SoleAgent != 0 ? sizeof(ulong) + lastBytes : 0;
         var value = new byte[policy.Length + afterPolicy == 0 ? LengthAt : PolicyAt + policy.Length + afterPolicy];
@@ -82,7 +85,9 @@ internal readonly record struct RouteValue(EndpointProtocol Protocol, int Count,
         var policy = value.Length < PolicyAt ? EndpointPolicy.None : ReadPolicy(value);
         var rest = AfterPolicy(value);
         var moreTraits = rest.Length > sizeof(ulong) ? rest[sizeof(ulong)] : 0;
-        var traits = (UpstreamTraits)((moreTraits << 8) | (bits & ~(PrivateBit | ByAgentBit)));
+        if ((moreTraits & HasClientsBit) != 0)
+            policy = policy with { HasClients = true };
+        var traits = (UpstreamTraits)(((moreTraits & ~HasClientsBit) << 8) | (bits & ~(PrivateBit | ByAgentBit)));
         route = new RouteValue((EndpointProtocol)value[0], BinaryPrimitives.ReadUInt16BigEndian(value[1..]), withdrawals, traits)
         {
             Recoveries = rest.Length > sizeof(ulong) + 1 ? rest[sizeof(ulong) + 1] : default,

@@ -41,7 +41,7 @@ internal static class Admission
         if (facts.PortHasKeys && facts.IsAtOtherHost)
             return true;
         var anonymous = facts.Admitted with { Token = null };
-        return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) is AccessRefusal.Private or AccessRefusal.Token;
+        return PortNeedsToken(facts) || anonymous.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsHidden) is AccessRefusal.Private or AccessRefusal.Token;
     }
 
     /// <summary>Decides whether the client is admitted, and which endpoint's metrics count it. That endpoint may be <paramref name="offline"/>.</summary>
@@ -61,7 +61,7 @@ internal static class Admission
         if (facts.Endpoint is { } routed && facts.Admitted.IsUnlistedByTunnelNodes(routed))
             return new(ProxyError.EndpointNotPermitted, EndpointPolicy.None, null, null);
 
-        var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate);
+        var refusal = facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsHidden);
         if (refusal == AccessRefusal.Private || facts.Policy.IsClosed || (facts.Endpoint is { } endpoint && !facts.Admitted.MayKnow(endpoint)))
         {
             // The client must not learn that the endpoint exists, so answer and count as for an unknown endpoint.
@@ -87,7 +87,7 @@ internal static class Admission
         if (facts.AnonymousRule is not { } rule || facts.Token.IsValid || rule.Admits(facts.Origin))
             return false;
         var hasAllowlist = facts.Rule.Networks is not null && !facts.Policy.IsClosed;
-        return !hasAllowlist || facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsPrivate) != AccessRefusal.None;
+        return !hasAllowlist || facts.Admitted.FindRefusal(facts.Name, facts.Rule, facts.Policy.IsHidden) != AccessRefusal.None;
     }
 
     /// <summary>True if the port lets a client without a token ask for the endpoint. A resume is held only to this, since its agent judges the rest.</summary>

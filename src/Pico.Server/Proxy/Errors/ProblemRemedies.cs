@@ -33,7 +33,8 @@ internal static class ProblemRemedies
             "The token's `exp` claim is in the past, or a clock is wrong.",
             "[Replace the token](security.md#rotate-a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
         ProxyError.EndpointNotPermitted => (
-            "The token's `pico.endpoints` claim does not include this ID, or no PicoCustomer or PicoWorkloadCluster lists the pod's ServiceAccount for it. "
+            "The token's `pico.endpoints` claim does not include this ID, "
+            + "or no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists the pod's ServiceAccount for it. "
             + "Or the client has no token, and [its host names another endpoint](security.md#published-hostnames). "
             + "The response does not reveal whether the endpoint exists.",
             "Correct the ID or the host, issue a token for it, or add the ServiceAccount to `clients`. "
@@ -68,7 +69,8 @@ internal static class ProblemRemedies
             + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists "
             + "its exact ID. Setting `public: true` exposes the endpoint to all proxy port clients."),
         ProxyError.UpstreamUnreachable => (
-            "The agent cannot connect to the service, often because of a [wrong port](#requests-to-a-pod-return-502) or an untrusted certificate. "
+            "The agent cannot connect to the service, often because of a [wrong port](teams.md#find-out-why-an-endpoint-is-offline) "
+            + "or an untrusted certificate. "
             + "Alternatively, the service, agent or server dropped the connection before the response, "
             + "or a firewall blocks TCP on the gossip port.",
             "Read the agent's log, and `curl` the service from the agent's host. Retry only requests that are safe to repeat. "

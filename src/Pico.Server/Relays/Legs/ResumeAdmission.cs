@@ -127,7 +127,7 @@ internal sealed class ResumeAdmission(
             return false;
         return access.Streams.FindWithdrawal(token) is not null
             || IsForToken(access.Streams.TermsOf(endpointId).FindRefusal(client, endpointId))
-            || (routes.TryRoute(endpointId, out var endpoint) && IsForToken(client.FindRefusal(endpointId, endpoint.Policy.Access, endpoint.Policy.IsPrivate)));
+            || (routes.TryRoute(endpointId, out var endpoint) && IsForToken(client.FindRefusal(endpointId, endpoint.Policy.Access, endpoint.Policy.IsHidden)));
 
         static bool IsForToken(AccessRefusal refusal) => refusal is AccessRefusal.Private or AccessRefusal.Token;
     }

@@ -122,7 +122,8 @@ internal sealed class TcpOutcomes(TcpSeries series, RouteTable routes, TimeProvi
     private void RecordUnadmitted(string endpointId, ProxyError error, VerifiedToken token)
     {
         series.CountFailure(endpointId, FailureCause.NotAdmitted);
-        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && routes.Catalog.Find(endpointId).Entry is not null;
+        var hasList = routes.Catalog.Find(endpointId) is { Entry: not null } or { HasResourceClients: true };
+        var isUnlisted = token.IsClientAccount && error == ProxyError.EndpointNotPermitted && hasList;
         _refusals.Add(endpointId, isUnlisted ? TcpWarnings.Unlisted : TcpWarnings.NotAdmitted, NameOf(token), count: 1);
     }
 

@@ -46,7 +46,7 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
     /// <summary>True if the client chose its destination, so that only <see cref="UpstreamTraits.TakesDestinations"/> upstreams may serve it.</summary>
     public bool NeedsProxy { get; init; }
 
-    /// <summary>True for a ServiceAccount, which only <see cref="UpstreamTraits.OfCustomer"/> upstreams may serve.</summary>
+    /// <summary>True for a ServiceAccount, which needs an upstream that <see cref="Upstream.ServesAccounts"/>.</summary>
     public bool IsAccount => Token is { IsClientAccount: true };
 
     /// <summary>Its ServiceAccount as <c>namespace/name</c>; null unless it <see cref="IsAccount"/>.</summary>
@@ -54,25 +54,25 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
 
     /// <summary>
     /// True if the client may learn that <paramref name="endpoint"/> exists. This check restricts only ServiceAccounts.
-    /// The endpoint is hidden if its record does not list the account, or if only agents other than the customer's serve the endpoint.
+    /// The endpoint is hidden if its resource does not list the account, or if only agents other than that resource's serve the endpoint.
     /// </summary>
     public bool MayKnow(EndpointUpstreams endpoint) =>
         !IsAccount || (Token!.Endpoints.Name(endpoint.EndpointId) && !endpoint.HasOnlyOtherAgents && !IsUnlistedByTunnelNodes(endpoint));
 
-    /// <summary>True if the client is a ServiceAccount, and each node with a tunnel of the customer refuses it by its own record.</summary>
+    /// <summary>True if the client is a ServiceAccount, and each node with a tunnel that could serve it refuses it by its own <c>clients</c>.</summary>
     public bool IsUnlistedByTunnelNodes(EndpointUpstreams endpoint)
     {
         if (Account is not { } account)
             return false;
-        var hasCustomer = false;
+        var hasAgent = false;
         foreach (var upstream in endpoint.Upstreams)
         {
-            if (upstream.LeadsToCustomer && upstream.NodeLists(account))
+            if (upstream.ServesAccounts && upstream.NodeLists(account))
                 return false;
-            hasCustomer |= upstream.LeadsToCustomer;
+            hasAgent |= upstream.ServesAccounts;
         }
 
-        return hasCustomer;
+        return hasAgent;
     }
 
     /// <summary>Returns why <paramref name="rule"/> or the endpoint's privacy refuses this client, if at all. Allocates nothing.</summary>
@@ -93,5 +93,5 @@ internal readonly record struct AdmittedClient(IPAddress? Address, VerifiedToken
 
     /// <summary>True if an endpoint with <paramref name="policy"/> admits this client.</summary>
     public bool MayReach(string endpointId, EndpointPolicy policy) =>
-        !policy.IsClosed && FindRefusal(endpointId, policy.Access, policy.IsPrivate) == AccessRefusal.None;
+        !policy.IsClosed && FindRefusal(endpointId, policy.Access, policy.IsHidden) == AccessRefusal.None;
 }

@@ -19,8 +19,11 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     /// <inheritdoc cref="EndpointDeclaration.AgentsEntry"/>
     public CustomerEndpoint? Entry => declaration.AgentsEntry;
 
-    /// <inheritdoc cref="EndpointDeclaration.IsPrivate"/>
-    public bool IsDeclaredPrivate => declaration.IsPrivate;
+    /// <inheritdoc cref="EndpointDeclaration.IsPrivateForStreams"/>
+    public bool IsDeclaredPrivate => declaration.IsPrivateForStreams;
+
+    /// <summary>True if an entry, an item or a PicoEndpoint says which ServiceAccounts may be clients.</summary>
+    public bool HasClients => Entry is not null || declaration.HasResourceClients;
 
     /// <inheritdoc cref="EndpointDeclaration.Item"/>
     public WorkloadClusterItem? Item => declaration.Item;
@@ -56,8 +59,8 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
     /// <param name="upstream">The upstream; null if none is chosen yet.</param>
     public Withdrawal? FindWithdrawal(string endpointId, AdmittedClient? client, Upstream? upstream)
     {
-        if (client is { IsAccount: true } && upstream is { LeadsToCustomer: false })
-            return Withdrawal.OtherAgent;
+        if (client is { IsAccount: true } && upstream is not null && !ServesAccounts(upstream))
+            return declaration.Clients.Count > 0 ? Withdrawal.OtherAgent : Withdrawal.Of(AccessRefusal.Unlisted);
         if ((upstream is null ? Closure : FindWithdrawal(upstream)) is { } withdrawal)
             return withdrawal;
         if (client?.Account is { } account && upstream?.NodeLists(account) == false)
@@ -82,6 +85,14 @@ internal sealed class StreamTerms(EndpointDeclaration declaration)
         upstreams.OfType<LocalUpstream>().Select(static local => local.AgentAccess).Distinct().ToArray() is [{ Restricts: true } shared]
             ? new EndpointPolicy { Access = shared }.Under(new() { Access = Rule }).Access
             : Rule;
+
+    // A stream outlives its registration, and a resume needs none. So a local agent is judged by the declaration, and not as it was routed.
+    private bool ServesAccounts(Upstream upstream) => upstream switch
+    {
+        LocalUpstream local when declaration.HasResourceClients => declaration.IsListingNamespace(local.Namespace),
+        LocalUpstream local => local.LeadsToCustomer,
+        _ => upstream.ServesAccounts,
+    };
 
     // The client of a relayed stream is authorized by its own server. A preflight is over at once, and a resource may have exempted it.
     private static bool IsRefusedBy(AccessRule agentRule, string endpointId, AdmittedClient? client) => client is { } known

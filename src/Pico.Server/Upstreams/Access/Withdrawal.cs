@@ -31,9 +31,9 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     /// <summary>The rule for the agent's namespace has narrowed, or its item is gone.</summary>
     public static readonly Withdrawal NoRule = new(EndCause.AccessWithdrawn, "the PicoWorkloadCluster no longer permits it");
 
-    /// <summary>The client is a ServiceAccount, and the stream's agent has neither the customer's secret nor the cluster's item.</summary>
+    /// <summary>The client is a ServiceAccount, and the stream's agent is not one of the resource that lists it.</summary>
     public static readonly Withdrawal OtherAgent = new(
-        EndCause.AccessWithdrawn, "a ServiceAccount can reach only the agents of the customer or workload cluster that owns the endpoint");
+        EndCause.AccessWithdrawn, "a ServiceAccount can reach only the agents of the namespace, customer or workload cluster that owns the endpoint");
 
     /// <summary>The stream's own agent has narrowed its <c>access</c>.</summary>
     public static readonly Withdrawal ByAgent = new(EndCause.AccessWithdrawn, "its agent's access rule does not allow the client");
@@ -41,7 +41,9 @@ internal sealed record Withdrawal(EndCause Cause, string Reason)
     /// <summary>The access rule narrowed, and the client's node did not answer the request to enforce it. A session can resume through another node.</summary>
     public static readonly Withdrawal Unjudged = new(EndCause.NodeLost, "its access rule was tightened, and the client's server is not responding");
 
-    private static readonly Withdrawal Unlisted = new(EndCause.AccessWithdrawn, "no PicoCustomer or PicoWorkloadCluster lists the client's ServiceAccount");
+    private static readonly Withdrawal Unlisted = new(
+        EndCause.AccessWithdrawn, "no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists the client's ServiceAccount");
+
     private static readonly Withdrawal Private = new(EndCause.AccessWithdrawn, "the endpoint is private");
     private static readonly Withdrawal NoToken = new(EndCause.AccessWithdrawn, "its access rule requires a token");
     private static readonly Withdrawal Address = new(EndCause.AccessWithdrawn, "its access rule does not allow the client's address");

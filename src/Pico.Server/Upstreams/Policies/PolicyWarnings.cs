@@ -1,5 +1,6 @@
 using Pico.Core;
 using Pico.Core.Endpoints;
+using Pico.Model;
 using Pico.Server.Auth;
 
 namespace Pico.Server.Upstreams.Policies;
@@ -11,6 +12,9 @@ internal sealed class PolicyWarnings(AuthGates gates, EndpointDefaults defaults)
     public string? Of(string endpointId, EndpointPolicy policy)
     {
         List<string> warnings = [];
+        var hasAccounts = gates.Accounts is not null && gates.Catalog.Find(endpointId) is { HasResourceClients: true } or { OwnersClients.Count: > 0 };
+        if (policy.Access.NeedsToken && !gates.Proxy.IsEnabled && !hasAccounts)
+            warnings.Add($"{NoClientKeys.Code}: '{endpointId}' requires tokens, but the server has no keys in proxy.auth: all clients are rejected.");
         if (gates.AsksClientsOf(endpointId) && policy.Access.ExpectsOpen)
             warnings.Add($"'{endpointId}' sets access={policy.Access}, but clients still need a token: only the server's proxy.open-endpoints can waive it.");
         if (policy.Access.PassesPreflights && !defaults.AllowsPreflights && gates.AsksClientsOf(endpointId))
@@ -21,9 +25,6 @@ internal sealed class PolicyWarnings(AuthGates gates, EndpointDefaults defaults)
                 warnings.Add($"'{endpointId}' allows all of {network}. {doubt}.");
         }
 
-        var hasAccounts = gates.Accounts is not null && gates.Catalog.Find(endpointId) is { IsReserved: true, Clients.Count: > 0 };
-        if (policy.Access.NeedsToken && !gates.Proxy.IsEnabled && !hasAccounts)
-            warnings.Add($"'{endpointId}' requires tokens, but the server has no keys in proxy.auth: all clients are rejected.");
         if (defaults.MaxRequests != 0 && policy.MaxStreams > defaults.MaxRequests)
             warnings.Add($"'{endpointId}' sets max-streams={policy.MaxStreams}, but the server allows only {defaults.MaxRequests}.");
         return warnings.Count == 0 ? null : string.Join(' ', warnings);

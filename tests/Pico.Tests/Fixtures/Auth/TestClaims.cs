@@ -10,6 +10,7 @@ internal sealed class TestClaims : IEndpointClaims
     private readonly ConcurrentDictionary<string, string> _owners = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, EndpointPolicy> _policies = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, RemoteEndpoint> _remotes = new(StringComparer.OrdinalIgnoreCase);
+    private readonly ConcurrentDictionary<string, string[]> _clients = new(StringComparer.OrdinalIgnoreCase);
     private TaskCompletionSource _known = Completed();
 
     public event Action<string>? Changed;
@@ -44,13 +45,22 @@ internal sealed class TestClaims : IEndpointClaims
         if (IsBroken || endpointId.SequenceEqual(BrokenPolicy ?? " "))
             throw new InvalidOperationException("broken");
         var (owner, policy) = (Get(_owners, endpointId), Get(_policies, endpointId));
-        return owner is null && policy is null ? EndpointClaim.None : new(owner, policy ?? EndpointPolicy.None, Get(_remotes, endpointId));
+        return owner is null && policy is null
+            ? EndpointClaim.None
+            : new(owner, policy ?? EndpointPolicy.None, Get(_remotes, endpointId)) { Clients = Get(_clients, endpointId) ?? [] };
     }
 
     public void Declare(string endpointId, string settings)
     {
         Assert.True(EndpointPolicy.TryParse(settings, out var policy, out var error), error);
         _policies[endpointId] = policy;
+        Changed?.Invoke(endpointId);
+    }
+
+    public void ListClients(string endpointId, params string[] clients)
+    {
+        _clients[endpointId] = clients;
+        _policies[endpointId] = new() { Access = new() { NeedsToken = true }, HasClients = true };
         Changed?.Invoke(endpointId);
     }
 

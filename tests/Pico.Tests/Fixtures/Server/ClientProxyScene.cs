@@ -93,13 +93,13 @@ internal sealed class ClientProxyScene : IAsyncDisposable
         await Server.StatusAsync(status => status.Endpoints.Any(endpoint => endpoint.Id == $"{name}-net"));
     }
 
-    /// <summary>Stops all agents, and waits until <see cref="Server"/> has no upstream left.</summary>
-    public async Task StopAgentsAsync()
+    /// <summary>Stops all agents, and waits until <see cref="Server"/> has only the <paramref name="remaining"/> upstreams of others.</summary>
+    public async Task StopAgentsAsync(int remaining = 0)
     {
         foreach (var agent in _agents)
             await agent.DisposeAsync();
         _agents.Clear();
-        await Server.StatusAsync(status => status.Endpoints.Sum(endpoint => endpoint.Upstreams.Sum(upstream => upstream.Count)) == 0);
+        await Server.StatusAsync(status => status.Endpoints.Sum(endpoint => endpoint.Upstreams.Sum(upstream => upstream.Count)) == remaining);
     }
 
     /// <summary>A token for an hour that fits a SOCKS5 password. Without <paramref name="endpoint"/> it has no claim for endpoints.</summary>

@@ -76,14 +76,14 @@ internal sealed class LegScene : IAsyncDisposable
     /// <remarks><paramref name="agentToken"/> gives the agent another credential than the customer's secret.</remarks>
     public static async Task<LegScene> StartAsync(
         int clientsNode, string entry = "{name: db}", string settings = "", Action<ServerOptions>? configure = null,
-        Func<DateTimeOffset, string>? agentToken = null)
+        Func<LegScene, string>? agentToken = null)
     {
         var scene = new LegScene { _entry = entry, _settings = settings, _configure = configure };
         scene._service.Start();
         scene.Nodes = await TestCluster.StartAsync(3, scene.Configure, scene.Log, scene.Date);
         scene.ForAgents = new(scene.Nodes[0].Server.UpstreamAddress);
         scene.ForClients = new(scene.Nodes[clientsNode].Server.ProxyAddress);
-        scene.WriteSecret(agentToken?.Invoke(scene.Date.GetUtcNow()) ?? scene.Secret);
+        scene.WriteSecret(agentToken?.Invoke(scene) ?? scene.Secret);
         scene.StartAgent(scene.ForAgents.Url);
         await scene.Nodes.KnowAsync(Endpoint, upstreams: 1);
         await scene.SkipProbeAsync();
@@ -150,6 +150,9 @@ internal sealed class LegScene : IAsyncDisposable
 
     /// <summary>A token of the ServiceAccount <c>jobs/</c><paramref name="name"/>.</summary>
     public string Account(string name = "sync") => _accounts.Token(Date.GetUtcNow(), "jobs", Audience, name);
+
+    /// <summary>A token with which a pod of the servers' own cluster would register endpoints.</summary>
+    public string PodToken(string @namespace) => _accounts.Token(Date.GetUtcNow(), @namespace);
 
     /// <summary>A JWT. <paramref name="claims"/> are further members of its claim <c>pico</c>, each behind a comma.</summary>
     public string Jwt(string subject = "ann", string id = "first", string endpoint = Endpoint, string claims = "", int hours = 1)

@@ -95,7 +95,7 @@ public sealed class AuditTests
     }
 
     [Theory]
-    [InlineData("orders", "such as pico.dev/endpoints: \"billing-orders/PORT\".")]
+    [InlineData("orders", "such as pico.dev/endpoints: \"$(NAMESPACE)-orders/PORT\".")]
     [InlineData("billing-web", "Use a different ID in pico.dev/endpoints.")]
     public async Task OneId_AnnotatedInTwoNamespacesWithoutARecord_IsToldToBoth_AndSoIsAClaimThatDisplacesOne(string id, string advice)
     {

@@ -100,6 +100,24 @@ public sealed class RecordedIdTests : IAsyncLifetime
         await _scene.UntilAsync("web", "Accepted True Accepted", Other);
     }
 
+    [Theory]
+    [InlineData("gone", "That namespace was deleted, and keeps the ID for a day", "move the ID here", "preview")]
+    [InlineData("gone,shop", "", "share the ID", "shop,preview")]
+    public async Task RefusedPod_IsNotAdvisedToShareItsIdWithADeletedNamespace(string recorded, string cause, string remedy, string namespaces)
+    {
+        Record($"orders: '{recorded}'");
+        Api.Put("/api/v1/namespaces/shop", "{}");
+        Api.Put("/api/v1/namespaces/preview", "{}");
+        Api.Put("/api/v1/namespaces/preview/pods/copy", Annotated("orders"));
+        await using var leader = new RunningLeader(
+            Api, new() { Release = "pico", Deployment = "pico-controller", CheckAgents = false, Agent = { Server = "ws://pico-upstream.pico.svc:8001" } });
+
+        var message = await leader.EventAsync("copy", "RegistrationRefused");
+
+        Assert.Matches($@"another namespace\. {cause}.*Use a different ID, such as pico.dev/endpoints: ""\$\(NAMESPACE\)-orders/PORT""\. To {remedy}", message);
+        Assert.EndsWith($$$"""{{{Command}}}'{"data":{"orders":"{{{namespaces}}}"}}'""", message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task RefusedPod_GetsAnEventWithTheCommand_AndASharedIdIsNoProblem()
     {

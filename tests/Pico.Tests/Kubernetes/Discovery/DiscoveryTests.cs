@@ -205,6 +205,25 @@ public sealed class DiscoveryTests : INodeObserver, IDisposable
     }
 
     [Fact]
+    public async Task Clients_EndWithTheResourcesId_AndItsProtectionOutlastsThat()
+    {
+        const string Path = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/a";
+        const string Clients = "  access: {clients: [jobs/sync]}";
+        var time = new TestClock();
+        var claims = new EndpointClaims(Access(), [], NullLoggerFactory.Instance, time);
+        claims.Changed += id => _told.Writer.TryWrite($"{id} {claims.Find(id).Policy.IsHidden} [{string.Join(',', claims.Find(id).Clients)}]");
+        _ = claims.RunAsync(_stop.Token);
+        await claims.Known;
+
+        _api.Put(Path, Manifests.ForPods("orders", "orders", more: Clients));
+        Assert.Equal("orders True [jobs/sync]", await NextAsync());
+        _api.Put(Path, Manifests.ForPods("renamed", "orders", more: Clients));
+        Assert.Equal(("orders True []", "renamed True [jobs/sync]"), (await NextAsync(), await NextAsync()));
+        time.Advance(TimeSpan.FromMinutes(3));
+        Assert.Equal("orders False []", await NextAsync());
+    }
+
+    [Fact]
     public async Task Claims_WithoutPermission_AreNotKnown_AndAreOnceItIsThere()
     {
         _api.Intercept = static _ => FakeApiServer.Fail(HttpStatusCode.Forbidden, "may not list picoendpoints");

@@ -57,6 +57,21 @@ public sealed class DenialTests
     public void Pod_WithAnUnknownAnnotation_IsDenied_AndToldWhatWasMeant(string annotations, string advice) =>
         Assert.EndsWith($"{advice})", Assert.Single(Deny(annotations)), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData($"annotations: {{{Exposes}, pico.dev/inject: enabled}}", "enabled")]
+    [InlineData($"annotations: {{{Forwards}, pico.dev/inject: disabled}}", "disabled")]
+    [InlineData("labels: {pico.dev/inject: 'True'}", "True")]
+    public void Pod_WithAnUnclearInject_IsDenied_ExceptInAnExcludedNamespace(string metadata, string value)
+    {
+        var pod = Manifests.Parse($"metadata: {{{metadata}}}\nspec: {{containers: [{{name: app}}]}}");
+
+        var result = _injector.Inject(pod, "shop", new(1, 34));
+
+        Assert.Equal(InjectionOutcome.Denied, result.Outcome);
+        Assert.Equal($"pico.dev/inject is \"{value}\": expected \"true\" or \"false\"", Assert.Single(result.Problems));
+        Assert.Equal(InjectionOutcome.Skipped, _injector.Inject(pod, "excluded", new(1, 34)).Outcome);
+    }
+
     [Fact]
     public void Pod_WithSeveralMistakes_IsToldAllAtOnce() => Assert.Equal(
         ["pico.dev/access", "pico.dev/endpoints", "pico.dev/forward"],

@@ -15,6 +15,8 @@ public sealed class PicoEndpointPolicyTests
     [InlineData(Pods + "sessionPersistence: {type: Header, sessionName: Mcp-Session-Id}", "session=header:mcp-session-id")]
     [InlineData(Pods + "access: {basic: true, preflight: true, networks: [10.0.0.0/8, '::1']}", "access=basic+preflight+10.0.0.0/8+::1/128")]
     [InlineData(Pods + "protocol: TCP, access: {token: true, basic: false}", "access=token")]
+    [InlineData(Pods + "access: {clients: [jobs/sync, 'ops/*'], networks: [10.0.0.0/8]}", "access=token+10.0.0.0/8")]
+    [InlineData(Pods + "protocol: TCP, access: {clients: [], token: false}", "access=token")]
     [InlineData("serviceRef: {name: app, port: 443}, protocol: HTTPS, hostHeader: local", "host=app.shop.svc&origin=https://app.shop.svc")]
     [InlineData("serviceRef: {name: app, port: http}, hostHeader: local, origin: local, maxStreams: 7", "max-streams=7")]
     [InlineData("serviceRef: {name: app, port: 80}, server: 'wss://pico.example.com', access: {token: true}", "")]
@@ -46,6 +48,9 @@ public sealed class PicoEndpointPolicyTests
     [InlineData("access: {networks: null}", "spec.access.networks is null")]
     [InlineData("access: {networks: [open]}", "spec.access.networks has \"open\"")]
     [InlineData("access: {networks: [10.0.0.0/33]}", "spec.access.networks has")]
+    [InlineData("access: {clients: null}", "spec.access.clients is blank")]
+    [InlineData("access: {clients: jobs/sync}", "spec.access.clients is \"jobs/sync\": expected a list")]
+    [InlineData("access: {clients: [jobs/sync, sync]}", "spec.access.clients[1] is \"sync\": expected NAMESPACE/SERVICEACCOUNT")]
     public void Mistake_IsToldByItsField_AndClosesWhatHasAccess(string fields, string expected)
     {
         var resource = Manifests.Resource(Pods + fields);
@@ -63,6 +68,15 @@ public sealed class PicoEndpointPolicyTests
 
         Assert.StartsWith($"spec.server is \"{shown}\":", Assert.Single(PicoEndpointRules.Problems(resource.Spec)), StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("serviceRef: {name: app, port: 80}, server: 'wss://pico.example.com'", "spec.server")]
+    [InlineData("serviceRef: {name: app, port: 80}, tokenSecretRef: {name: token}", "spec.server or spec.tokenSecretRef")]
+    [InlineData("remote: {}", "spec.remote")]
+    public void Clients_BesideAgentsWithoutAServiceAccountHere_AreRefused(string fields, string rival) => Assert.StartsWith(
+        $"spec.access.clients cannot be used with {rival}",
+        Assert.Single(PicoEndpointRules.Problems(Manifests.Resource($"{fields}, access: {{clients: [jobs/sync]}}").Spec)),
+        StringComparison.Ordinal);
 
     [Fact]
     public void Networks_TooManyToPassOn_AreRefused()

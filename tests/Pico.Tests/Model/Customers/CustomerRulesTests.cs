@@ -20,6 +20,15 @@ public sealed class CustomerRulesTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Entry_WithAccessClients_IsInvalid()
+    {
+        var record = Read($"credentials: [{{sha256: {Hash}}}]\nendpoints: [{{name: db, access: {{clients: [jobs/sync]}}}}]");
+
+        Assert.EndsWith("list the ServiceAccounts in spec.clients instead", Assert.Single(record.Problems), StringComparison.Ordinal);
+        Assert.Equal(["acme-db"], record.WrongIds);
+    }
+
+    [Fact]
     public void Record_WithEveryField_IsRead()
     {
         var record = Read($$$"""

@@ -42,7 +42,7 @@ public sealed class ItemAccessTests
         Assert.Null(await FindRefusalAsync(scene, "ops/ann", "ACME-kube"));
         var refusal = await FindRefusalAsync(scene, "ops/ann", Id);
 
-        Assert.Contains("no PicoCustomer or PicoWorkloadCluster lists ops/ann", refusal, StringComparison.Ordinal);
+        Assert.Contains("no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists ops/ann", refusal, StringComparison.Ordinal);
         Assert.Equal(refusal!.Replace(Id, "acme-none", StringComparison.Ordinal), await FindRefusalAsync(scene, "ops/ann", "acme-none"));
         Assert.NotNull(await FindRefusalAsync(scene, "jobs/sync", "acme-kube"));
 

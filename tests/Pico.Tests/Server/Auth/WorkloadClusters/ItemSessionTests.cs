@@ -65,7 +65,7 @@ public sealed class ItemSessionTests
     private async Task<LegScene> StartAsync(TestClusters? atSpare = null)
     {
         Apply(Item);
-        return await LegScene.StartAsync(clientsNode: 1, configure: Configure, agentToken: now => _key.Token(now, "shop"));
+        return await LegScene.StartAsync(clientsNode: 1, configure: Configure, agentToken: scene => _key.Token(scene.Date.GetUtcNow(), "shop"));
 
         void Configure(ServerOptions options)
         {

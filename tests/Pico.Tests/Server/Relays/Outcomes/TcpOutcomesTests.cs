@@ -35,7 +35,7 @@ public sealed partial class TcpOutcomesTests
         await AssertTurnedAwayAtTheClientProxyAsync(scene, scene.Account());
 
         const string Reason =
-            "ServiceAccount jobs/sync is not in 'clients' of the PicoCustomer or PicoWorkloadCluster, so 5 connections to acme-db were refused.";
+            "ServiceAccount jobs/sync is not in 'clients' of the PicoEndpoint, PicoCustomer or PicoWorkloadCluster, so 5 connections to acme-db were refused.";
         await AssertCountsAsync(scene, Failures, "acme not_admitted 5");
         await AssertCountsAsync(scene, Cuts, "acme withdrawn 1");
         var customer = await CustomerAsync(scene, customer => customer.Warnings!.Any(warning => warning.Reason == Reason));
