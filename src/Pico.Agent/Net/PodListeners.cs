@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using Pico.Core.Addresses;
 
 namespace Pico.Agent.Net;
@@ -57,10 +56,10 @@ internal sealed class PodListeners(IPAddress[] podAddresses, int port, TimeProvi
     {
         try
         {
-            var listeners = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
+            var listeners = TcpTable.OfProcess.ReadListeners();
             return AreOnLoopbackAlone(listeners.Where(listener => listener.Port == port).Select(listener => listener.Address), podAddresses);
         }
-        catch (Exception e) when (e is NetworkInformationException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return false;
         }
