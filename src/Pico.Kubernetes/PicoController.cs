@@ -40,7 +40,7 @@ public sealed partial class PicoController : IAsyncDisposable
     private readonly AdminHost _admin;
     private readonly WebhookHost? _webhook;
     private readonly ServingCertificate _certificate;
-    private readonly ApiVersion _version;
+    private readonly VersionCheck _version;
 
     /// <summary>
     /// Reads how the API server is reached; nothing is asked or listened to before <see cref="RunAsync"/>. Throws <see cref="IOException"/> when there is no
@@ -61,7 +61,7 @@ public sealed partial class PicoController : IAsyncDisposable
         _logger = loggers.CreateLogger("Pico.Kubernetes");
         _client = KubeConnection.Connect(configuration, time, _logger);
         _identity = $"{Environment.MachineName}-{RandomHex(4)}";
-        _version = new ApiVersion(_client, time, _logger) { Mode = options.Agent.SidecarMode };
+        _version = new VersionCheck(_client, time, _logger);
         _certificate = new ServingCertificate(_logger);
         _releases = new ReleaseDirectory(_client, options, time, _logger);
         _admin = new AdminHost(options.BindAddress, WhatIsMissing, loggers);
@@ -73,7 +73,11 @@ public sealed partial class PicoController : IAsyncDisposable
                 WritesReadiness = options.TouchPods,
                 Release = _releases.Own,
             };
-            _webhook = new WebhookHost(options.Webhook, injector, _version, _certificate, _admin.Metrics, time, loggers) { Namespaces = new(_client, time, _logger), Serves = _releases.Serves };
+            _webhook = new WebhookHost(options.Webhook, injector, _certificate, _admin.Metrics, time, loggers)
+            {
+                Namespaces = new(_client, time, _logger),
+                Serves = _releases.Serves,
+            };
         }
     }
 
@@ -109,21 +113,27 @@ public sealed partial class PicoController : IAsyncDisposable
         LogStarted(_identity, _options.Namespace, _options.WatchNamespaces.Count > 0 ? string.Join(", ", _options.WatchNamespaces) : "all");
         var elector = new LeaderElector(_client, _options.Namespace, _identity, _options.Leadership, _time, _logger);
         _admin.Metrics.IsLeader = () => elector.IsLeader;
-        var running = new List<Task> { LoopAsync("reading the API server's version", _version.RunAsync), _releases.RunAsync(stop) };
+        var running = new List<Task> { _releases.RunAsync(stop) };
         if (_webhook is not null)
         {
             await _webhook.StartAsync(stop); // 2.
             running.Add(LoopAsync("following the webhook's certificate", FollowCertificateAsync));
         }
 
-        running.Add(LoopAsync("electing the leader", token => elector.RunAsync(LeadAsync, token))); // 3.
+        running.Add(LoopAsync("electing the leader", ElectAsync)); // 3.
         await EndAsync(Task.WhenAll(running), stop);
         LogStopped();
 
         Task LoopAsync(string job, Func<CancellationToken, Task> run) => ProcessLoop.RunAsync(job, () => run(stop), _time, stop);
 
+        async Task ElectAsync(CancellationToken token)
+        {
+            await _version.WaitAsync(token);
+            await elector.RunAsync(LeadAsync, token);
+        }
+
         Task LeadAsync(CancellationToken lost) =>
-            new LeaderTerm(_client, _options, _identity, _version, _admin.Metrics, _time, _logger).RunAsync(_releases, lost);
+            new LeaderTerm(_client, _options, _identity, _admin.Metrics, _time, _logger).RunAsync(_releases, lost);
     }
 
     /// <inheritdoc/>
@@ -191,7 +201,8 @@ public sealed partial class PicoController : IAsyncDisposable
     }
 
     private string? WhatIsMissing() =>
-        !_version.Known.IsCompletedSuccessfully || !_releases.Synced.IsCompletedSuccessfully ? "the API server has not responded yet"
+        _version.Problem is { } problem ? problem
+        : !_releases.Synced.IsCompletedSuccessfully ? VersionCheck.NoAnswer
         : _webhook is not null && _certificate.Current is null ? "the webhook has no certificate yet"
         : null;
 

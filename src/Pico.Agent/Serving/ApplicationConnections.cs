@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.NetworkInformation;
-using System.Net.Sockets;
 using Pico.Agent.Endpoints;
+using Pico.Agent.Net;
 using Pico.Agent.Sockets;
 using Pico.Tunnel.Splicing;
 
@@ -21,10 +20,12 @@ internal sealed class ApplicationConnections(IPAddress[] podAddresses)
     {
         try
         {
-            var sockets = ListOpenSockets().ToArray();
-            return [.. services.Where(service => Array.Exists(sockets, local => Serves(local, service)))];
+            var (wanted, running) = (services.ToArray(), new HashSet<IPEndPoint>());
+            foreach (var local in TcpTable.OfProcess.ReadOpenSockets())
+                running.UnionWith(wanted.Where(service => Serves(local, service)));
+            return [.. running];
         }
-        catch (Exception e) when (e is NetworkInformationException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null; // callers then wait, which the pod's grace period limits
         }
@@ -40,16 +41,6 @@ internal sealed class ApplicationConnections(IPAddress[] podAddresses)
 
     /// <summary>Forgets <paramref name="connection"/>.</summary>
     public void Remove(ServiceConnection connection) => _transfers.TryRemove(connection, out _);
-
-    /// <summary>True if the application has closed all of them, and no longer listens at their addresses.</summary>
-    public bool AreClosed()
-    {
-        if (_transfers.IsEmpty)
-            return true;
-        if (_transfers.Any(entry => IsWaitingForData(entry.Key)))
-            return false;
-        return FindRunning(_transfers.Values.Select(static transfer => transfer.Service).Distinct()) is [];
-    }
 
     /// <summary>Returns the services whose bytes have moved toward a client since the last call.</summary>
     public HashSet<IPEndPoint> TakeSenders()
@@ -68,33 +59,12 @@ internal sealed class ApplicationConnections(IPAddress[] podAddresses)
 
     private bool IsInPod(IPAddress address) => IPAddress.IsLoopback(address) || podAddresses.Contains(address);
 
-    private static IEnumerable<IPEndPoint> ListOpenSockets()
-    {
-        var network = IPGlobalProperties.GetIPGlobalProperties();
-        return network.GetActiveTcpConnections()
-            .Where(socket => socket.State is TcpState.Established or TcpState.CloseWait)
-            .Select(socket => socket.LocalEndPoint)
-            .Concat(network.GetActiveTcpListeners());
-    }
-
     private static bool Serves(IPEndPoint local, IPEndPoint service)
     {
         if (local.Port != service.Port)
             return false;
         var isWildcard = local.Address.Equals(IPAddress.Any) || local.Address.Equals(IPAddress.IPv6Any);
         return isWildcard || local.Address.MapToIPv6().Equals(service.Address.MapToIPv6());
-    }
-
-    private static bool IsWaitingForData(ServiceConnection connection)
-    {
-        try
-        {
-            return !connection.IsReadable;
-        }
-        catch (Exception e) when (e is SocketException or ObjectDisposedException)
-        {
-            return false;
-        }
     }
 
     private sealed record Transfer(IPEndPoint Service, SpliceBytes Bytes)

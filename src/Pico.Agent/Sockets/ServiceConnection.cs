@@ -37,9 +37,6 @@ internal abstract class ServiceConnection : IDisposable
         }
     }
 
-    /// <summary>True if its socket has unread data, or the peer's close has arrived.</summary>
-    public bool IsReadable => Socket.Poll(0, SelectMode.SelectRead);
-
     /// <summary>Null before <see cref="StartWatch"/>.</summary>
     public SocketWatch? Watch => Relayed.Watch;
 

@@ -19,17 +19,14 @@ internal sealed class PodTermination(SidecarShutdown shutdown, IPAddress[] podAd
     /// <summary>If no byte has moved for this long, the remaining clients are not reading. A slow reader grants credit less than twice a second.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>Neither a close behind unread data nor a stalled transfer raises an event, so they are polled while the pod terminates.</summary>
+    /// <summary>A stalled transfer raises no event, so transfers are polled while the pod terminates.</summary>
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly CancellationTokenSource _cut = new();
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Dictionary<IPEndPoint, long> _sentAt = []; // when each service's bytes last moved; only the polling loop uses it
 
-    /// <summary>
-    /// A plain container is not told when the application exits, so it waits until the application has closed these.
-    /// Otherwise a client that does not read or close would hold the pod for its whole grace period.
-    /// </summary>
+    /// <summary>The connections to the application, which show whose last bytes are still on their way.</summary>
     public ApplicationConnections Application { get; } = new(podAddresses);
 
     /// <summary>Completes when the preStop hooks must return.</summary>
@@ -71,10 +68,10 @@ internal sealed class PodTermination(SidecarShutdown shutdown, IPAddress[] podAd
             foreach (var service in Application.TakeSenders())
                 _sentAt[service] = time.GetTimestamp();
 
-            var hasExited = shutdown.IsNative ? signal.IsCancellationRequested : Application.AreClosed();
-            if (!hasExited)
-                exitedAt = null;
-            else if (exitedAt is not { } since)
+            // A sidecar container gets SIGTERM when the application has exited.
+            if (!signal.IsCancellationRequested)
+                continue;
+            if (exitedAt is not { } since)
                 exitedAt = time.GetTimestamp(); // bytes that it has only just written show at the next poll
             else if (Released.IsCompleted && IsFlushOver(since, movedAt))
                 return;

@@ -125,10 +125,8 @@ internal sealed class ControllerSettings
             "agent.image-pull-secrets", OptionTypes.List(Name), o => o.ImagePullSecrets, (o, v) => o.ImagePullSecrets = v,
             "Image pull secrets in each agent's namespace. The injector appends them to the pod's imagePullSecrets.")
         .Add(
-            "agent.sidecar-mode", OptionTypes.Choice(("auto", SidecarMode.Auto), ("native", SidecarMode.Native), ("container", SidecarMode.Container)),
-            o => o.SidecarMode, (o, v) => o.SidecarMode = v,
-            "How agents are injected. 'auto': native sidecar if the API server and all kubelets are 1.29 or later. "
-            + "'native': like 'auto', ignoring kubelet versions. 'container': regular container.")
+            "agent.sidecar-mode", OptionTypes.Choice(("auto", false), ("native", true)), _ => false, (_, _) => { },
+            "Has no effect. Agents are always injected as sidecar containers.")
         .Add(
             "agent.server", OptionTypes.Matching("url", "URLs, as for the agent's --server", t => AgentSettings.Definitions.Check("server", t) is null),
             o => o.Server, (o, v) => o.Server = v, "The servers' upstream port.")

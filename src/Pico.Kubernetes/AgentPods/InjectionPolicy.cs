@@ -15,21 +15,13 @@ internal sealed class InjectionPolicy(IReadOnlyList<string> excludedNamespaces, 
     public static InjectionPolicy Of(ControllerOptions options) => new(options.Webhook.ExcludedNamespaces, options.HasLocalServers);
 
     /// <summary>Why a pod that asks for a sidecar gets none, in words for people; null if it gets one.</summary>
-    public Obstacle? Obstacle(string @namespace, InjectionWish wish, bool isOfJob, ServerVersion version)
+    public Obstacle? Obstacle(string @namespace, InjectionWish wish)
     {
         if (@namespace == "kube-system" || excludedNamespaces.Contains(@namespace))
             return new(SkipReason.ExcludedNamespace, $"the namespace {@namespace} is excluded from injection");
         if (wish.NeedsLocalServers && !hasLocalServers)
             return new(SkipReason.NoServers, NoServers);
-        if (wish.Obstacle is { } obstacle)
-            return obstacle;
-        if (!(isOfJob || wish.RunsToItsEnd) || version.HasNativeSidecars)
-            return null;
-        var cause = version == ApiVersion.Oldest
-            ? "native sidecars are not in use"
-            : $"Kubernetes {version} does not support native sidecar containers (added in {ServerVersion.NativeSidecars})";
-        var effect = isOfJob ? "it belongs to a Job, and a sidecar would prevent the Job" : "it runs to completion, and a sidecar would prevent it";
-        return new(SkipReason.Job, $"{effect} from completing because {cause}");
+        return wish.Obstacle;
     }
 
     /// <summary>True if the pod is one of Pico's own, or has its agent already.</summary>

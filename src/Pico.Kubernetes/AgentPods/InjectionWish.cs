@@ -4,7 +4,7 @@ using Pico.Kubernetes.Resources;
 
 namespace Pico.Kubernetes.AgentPods;
 
-/// <summary>Whether a pod asks for a sidecar, and whether it is one that can have it, whatever the API server's version.</summary>
+/// <summary>Whether a pod asks for a sidecar, and whether it is one that can have it.</summary>
 /// <param name="Asks">By <see cref="PicoNames.Inject"/> as label or annotation, by <see cref="PicoNames.Endpoints"/>, or by a misspelt attempt at either.</param>
 /// <param name="Obstacle">Why it cannot have it; null if it can.</param>
 internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
@@ -15,9 +15,6 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
     private const string OsLabel = "kubernetes.io/os";
 
     public static readonly InjectionWish None = new(false, null);
-
-    /// <summary>True if the pod is meant to complete, as a Job's is, whoever owns it.</summary>
-    public bool RunsToItsEnd { get; private init; }
 
     /// <summary>True if the sidecar works only with servers in the same cluster.</summary>
     public bool NeedsLocalServers { get; private init; }
@@ -44,7 +41,7 @@ internal readonly record struct InjectionWish(bool Asks, Obstacle? Obstacle)
         if (SidecarLayout.Forwarder.Find(pod.Spec) is not null || Value(pod.Metadata.Labels, PicoNames.Component) is not null)
             return None;
         if (Value(pod.Metadata.Annotations, ForwardAnnotation.Name) is not null)
-            return new(true, ObstacleOfForwarder(pod)) { NeedsLocalServers = true, RunsToItsEnd = pod.Spec.RestartPolicy is "Never" or "OnFailure" };
+            return new(true, ObstacleOfForwarder(pod)) { NeedsLocalServers = true };
         var advice = AnnotationAdvice.FailedAttemptToForward(pod.Metadata.Annotations, pod.Metadata.Labels);
         return advice is null ? None : new(true, new(SkipReason.UnclearWish, advice));
     }

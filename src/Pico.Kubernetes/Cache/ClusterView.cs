@@ -20,7 +20,7 @@ internal sealed class ClusterView
     private readonly Dictionary<string, Task> _synced = [];
     private readonly Dictionary<string, TaskCompletionSource> _closed = [];
 
-    public ClusterView(KubeClient client, ControllerOptions options, ReleaseDirectory releases, ServerVersion version, TimeProvider time, ILogger logger)
+    public ClusterView(KubeClient client, ControllerOptions options, ReleaseDirectory releases, TimeProvider time, ILogger logger)
     {
         Releases = releases;
         EndpointPods = new(LocalEndpoints, Pods);
@@ -73,8 +73,7 @@ internal sealed class ClusterView
             if (options.ServiceRefs)
             {
                 Watch(ResourceTypes.Services, everything, ServicePorts.Of, Services);
-                var slices = version.HasStableSlicesAndBudgets ? ResourceTypes.EndpointSlices : ResourceTypes.EndpointSlices with { Version = "v1beta1" };
-                Watch(slices, everything, ServiceBackends.Of, Backends, isOptional: true);
+                Watch(ResourceTypes.EndpointSlices, everything, ServiceBackends.Of, Backends, isOptional: true);
             }
 
             _synced[@namespace ?? ""] = Task.WhenAll(_informers.Skip(first).Select(i => i.Synced));

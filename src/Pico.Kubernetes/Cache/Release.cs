@@ -14,7 +14,7 @@ namespace Pico.Kubernetes.Cache;
 /// <param name="Selector">The namespace selector of its webhook; null if it has no webhook.</param>
 internal sealed record Release(string Name, DateTime Created, IReadOnlyList<string> Watched, V1LabelSelector? Selector)
 {
-    /// <summary>The label that every namespace has from Kubernetes 1.21 on.</summary>
+    /// <summary>The label that has a namespace's name.</summary>
     public const string NamespaceLabel = "kubernetes.io/metadata.name";
 
     /// <summary>The reason in the conditions of a resource whose release was uninstalled.</summary>
@@ -52,9 +52,7 @@ internal sealed record Release(string Name, DateTime Created, IReadOnlyList<stri
     public static Release Of(V1MutatingWebhookConfiguration configuration)
     {
         var selector = configuration.Webhooks?.FirstOrDefault()?.NamespaceSelector ?? new();
-        var watched = configuration.Metadata.Annotations is { } annotations && annotations.TryGetValue(PicoNames.WatchNamespaces, out var names)
-            ? names.Split(',', StringSplitOptions.RemoveEmptyEntries)
-            : selector.MatchExpressions?.FirstOrDefault(e => e is { Key: NamespaceLabel, OperatorProperty: "In" })?.Values ?? [];
+        var watched = selector.MatchExpressions?.FirstOrDefault(e => e is { Key: NamespaceLabel, OperatorProperty: "In" })?.Values ?? [];
         return new(Fit(Without(configuration.Metadata.Name, OfInjector)), configuration.Metadata.CreationTimestamp ?? default, [.. watched], selector)
         {
             Home = configuration.Webhooks?.FirstOrDefault()?.ClientConfig?.Service?.NamespaceProperty,

@@ -129,11 +129,8 @@ internal sealed partial class ReleaseDirectory
     {
         if (Find(Own)!.Selector is not { } selector || LabelsOf(@namespace) is not { } labels || LabelSelectors.Matches(selector, labels))
             return null;
-        return LabelSelectors.Matches(selector, new Dictionary<string, string>(labels) { [Release.NamespaceLabel] = @namespace })
-            ? "the webhook selects namespaces by a label that Kubernetes sets only in 1.21 and later: "
-                + $"run kubectl label namespace {@namespace} {Release.NamespaceLabel}={@namespace}, then recreate the pod"
-            : $"injector.namespaceSelector of the release {Own} does not select the namespace {@namespace}: change the selector or the namespace's labels, "
-                + "then recreate the pod";
+        return $"injector.namespaceSelector of the release {Own} does not select the namespace {@namespace}: change the selector or the namespace's labels, "
+            + "then recreate the pod";
     }
 
     private static Dictionary<string, string> LabelsOf(V1Namespace @namespace) => @namespace.Metadata.Labels is { } labels ? new(labels) : [];

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Auditing;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Customers;
@@ -21,7 +20,7 @@ namespace Pico.Kubernetes.Controller;
 /// of it looked at again from time to time; and the webhook's certificate and the gossip key beside it.
 /// </summary>
 internal sealed partial class LeaderTerm(
-    KubeClient client, ControllerOptions options, string identity, ApiVersion version, ControllerMetrics metrics, TimeProvider time, ILogger logger)
+    KubeClient client, ControllerOptions options, string identity, ControllerMetrics metrics, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan LookAgain = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan UntilKnown = TimeSpan.FromSeconds(2);
@@ -31,13 +30,12 @@ internal sealed partial class LeaderTerm(
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(lost);
         var stop = over.Token;
-        await version.Known.WaitAsync(stop);
         // Traffic follows a pod's readiness, so pods have a lane of their own.
         using var queue = new WorkQueue<WorkItem>(time, lanes: 2, static item => item.Kind == WorkKind.Pod ? 1 : 0);
-        var view = new ClusterView(client, options, releases, version.Current, time, logger);
+        var view = new ClusterView(client, options, releases, time, logger);
         var events = new EventRecorder(client, identity, metrics, time, logger);
-        var leftovers = new LeftoverAgents(client, view, version, logger);
-        var gateways = new GatewayReconciler(client, view, leftovers, options.Agent, version, time, logger);
+        var leftovers = new LeftoverAgents(client, view, logger);
+        var gateways = new GatewayReconciler(client, view, leftovers, options.Agent, time, logger);
         var endpoints = new EndpointReconciler(client, view, gateways, events, options, time);
         var remotes = new RemoteReconciler(client, view, new ServiceReconciler(client, view.Remote, releases.Own, logger), events, options, time);
         var customers = new CustomerReconciler(client, view, new CustomerEndpoints(new(client, releases.Own, logger), view), events, time);
@@ -45,7 +43,7 @@ internal sealed partial class LeaderTerm(
         using var pods = options.TouchPods ? new PodAnnotator(client, view, events, metrics, time, logger) : null;
         var namespaces = new NamespaceReconciler(client, view, pods, time, logger);
         var pullSecrets = new PullSecretCopier(client, view, options, logger);
-        var auditor = new PodAuditor(view, options, version, events);
+        var auditor = new PodAuditor(view, options, events);
         var cluster = new ClusterAuditor(view, auditor, options, events);
         var reporter = new ProblemReporter(client, options, events, metrics, time, logger);
         using var checker = new AgentChecker(view, time, logger);

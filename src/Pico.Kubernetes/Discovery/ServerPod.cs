@@ -40,6 +40,6 @@ internal static class ServerPod
 
     private static bool HasEnded(V1Pod pod) => pod.Status?.Phase is "Succeeded" or "Failed";
 
-    // A kubelet that evicts a pod, or shuts its machine down, may say Failed before it ends the containers (before Kubernetes 1.22 always, and without their statuses): they drain until then.
+    // A kubelet that evicts a pod, or shuts its machine down, may say Failed before it ends the containers: they drain until then.
     private static bool MayRun(V1Pod pod) => pod.Status.ContainerStatuses is not { Count: > 0 } containers || containers.Any(c => c.State?.Running is not null);
 }

@@ -54,11 +54,10 @@ public sealed partial class ServerPods : INodeDiscovery
     public async Task<bool> EvictAsync(DiscoveredNode node, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(node);
-        var version = await _client.GetVersionAsync(cancellationToken);
         try
         {
             // With the UID, another pod of that name is left alone.
-            return await _client.EvictAsync(new ObjectKey(_query.Namespace, node.NodeId), node.Instance, version, cancellationToken);
+            return await _client.EvictAsync(new ObjectKey(_query.Namespace, node.NodeId), node.Instance, cancellationToken);
         }
         catch (KubeApiException e) when (e.IsForbidden)
         {

@@ -19,9 +19,6 @@ internal static class ForwardSidecar
     // Liveness probes are rare because each starts a process, which costs more than all else that an idle sidecar does.
     private const int LivenessPeriodSeconds = 90;
 
-    // The forwarded ports close when the preStop hook ends. This time-out is so long that the pod's grace period expires first.
-    private const string LongestDrain = "7d";
-
     private static readonly string[] OwnSettings = ["agent-port", "run-as-user", "cpu-request", "cpu-limit", "memory-request", "memory-limit"];
 
     /// <summary>Returns the annotations that apply to a pod with only a forwarder. Every other setting gets a message in <paramref name="problems"/>.</summary>
@@ -47,10 +44,10 @@ internal static class ForwardSidecar
     };
 
     /// <summary>
-    /// Adds the sidecar, its volumes and the pod's label. A native sidecar precedes the application's init containers, so they can use the ports too.
+    /// Adds the sidecar, its volumes and the pod's label. It precedes the application's init containers, so they can use the ports too.
     /// </summary>
     /// <remarks><paramref name="newKey"/> creates the secret for <c>ports-key</c>, and is called only if the pod asks for <c>PORT=*</c>.</remarks>
-    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, List<ForwardedPort> ports, bool isNative, Func<string> newKey)
+    public static void Add(JsonPatch patch, V1Pod pod, SidecarSettings settings, List<ForwardedPort> ports, Func<string> newKey)
     {
         var layout = SidecarLayout.Forwarder;
         patch.AddMember(["metadata", "labels"], PicoNames.Forwarder, PicoNames.Sidecar);
@@ -65,21 +62,16 @@ internal static class ForwardSidecar
         // While no server is reachable, the forwarder fails an occasional probe so that the kubelet records an Event. It never fails two in a row.
         sidecar.StartupProbe = Probe(period: 1, failures: 60);
         sidecar.LivenessProbe = Probe(LivenessPeriodSeconds, failures: 3);
-        if (isNative)
+        sidecar.RestartPolicy = "Always";
+        patch.AddItem(["spec", "initContainers"], sidecar, ServiceMesh.AfterProxy(pod.Spec.InitContainers ?? []));
+
+        V1Probe Probe(int period, int failures) => new()
         {
-            sidecar.RestartPolicy = "Always";
-            patch.AddItem(["spec", "initContainers"], sidecar, ServiceMesh.AfterProxy(pod.Spec.InitContainers ?? []));
-            return;
-        }
-
-        // The kubelet starts regular containers in order and waits for each postStart hook, so the application starts after the forwarder.
-        sidecar.Lifecycle = new() { PostStart = new() { Exec = Command("probe") }, PreStop = new() { Exec = Command("drain", "--timeout", LongestDrain) } };
-        patch.AddItem(["spec", "containers"], sidecar, index: 0);
-
-        V1ExecAction Command(params string[] words) => new() { Command = [SidecarContainer.Program, .. words, "--bind-addr", address] };
-
-        V1Probe Probe(int period, int failures) =>
-            new() { Exec = Command("probe", "--ready"), PeriodSeconds = period, TimeoutSeconds = ProbeTimeoutSeconds, FailureThreshold = failures };
+            Exec = new() { Command = [SidecarContainer.Program, "probe", "--ready", "--bind-addr", address] },
+            PeriodSeconds = period,
+            TimeoutSeconds = ProbeTimeoutSeconds,
+            FailureThreshold = failures,
+        };
     }
 
     private static bool IsOfLog(string option) => option.StartsWith("log.", StringComparison.Ordinal);

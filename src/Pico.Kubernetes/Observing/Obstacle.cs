@@ -15,9 +15,6 @@ internal enum SkipReason
     /// <summary>Nothing is injected in its namespace.</summary>
     ExcludedNamespace,
 
-    /// <summary>It is a Job's, which would never complete beside a container of that Kubernetes.</summary>
-    Job,
-
     /// <summary>It runs on Windows, and the agent's image is for Linux.</summary>
     Windows,
 

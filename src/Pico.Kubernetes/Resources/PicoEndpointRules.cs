@@ -5,7 +5,7 @@ using Pico.Core.Net;
 
 namespace Pico.Kubernetes.Resources;
 
-/// <summary>What the schema says, once more, for clusters that check less than this (no CEL before 1.25) and for objects older than the schema.</summary>
+/// <summary>What the schema says, once more, for objects that are older than the schema.</summary>
 internal static partial class PicoEndpointRules
 {
     public const int MaxReplicas = 16;

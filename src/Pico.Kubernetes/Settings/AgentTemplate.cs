@@ -9,9 +9,6 @@ public sealed class AgentTemplate
     /// <summary>The user of the agent's image.</summary>
     internal const int ImageUser = 1654;
 
-    /// <summary>How an agent is added to a pod. Default <see cref="SidecarMode.Auto"/>.</summary>
-    public SidecarMode SidecarMode { get; set; }
-
     /// <summary>The agent's image. Default <c>pico-agent:dev</c>.</summary>
     public string Image { get; set; } = "pico-agent:dev";
 

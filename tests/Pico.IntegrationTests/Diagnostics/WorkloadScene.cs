@@ -35,7 +35,7 @@ internal sealed class WorkloadScene : IAsyncDisposable
     /// <summary>The kinds of endpoint, which are also their IDs.</summary>
     public static IReadOnlyList<string> Kinds { get; } = ["annotated", "selector", "serviceref", "jwt"];
 
-    public FakeApiServer Api { get; } = new() { Minor = 34 };
+    public FakeApiServer Api { get; } = new();
 
     /// <summary>The node that clients and operators use.</summary>
     public ServerProcess Node => _nodes[0];

@@ -24,12 +24,9 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
 
     /// <summary>Applies the budget, unless a user's budget has the same name or selects the agents. Kubernetes evicts no pod that two budgets select.</summary>
     /// <param name="deployment">The Deployment as the API server has it.</param>
-    /// <param name="version">The API server's version.</param>
     /// <param name="cancellationToken">Ends the calls.</param>
-    public async Task ApplyAsync(V1Deployment deployment, ServerVersion version, CancellationToken cancellationToken)
+    public async Task ApplyAsync(V1Deployment deployment, CancellationToken cancellationToken)
     {
-        if (!version.HasStableSlicesAndBudgets)
-            return;
         var key = ObjectKey.Of(deployment.Metadata);
         var labels = deployment.Spec.Template.Metadata.Labels.AsReadOnly();
         try
@@ -43,7 +40,7 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
 
             var own = budgets.Find(b => b.Metadata.Name == key.Name && b.Metadata.OwnerReferences?.Any(o => o.Uid == deployment.Metadata.Uid) == true);
             if (!budgets.Exists(b => b != own && (b.Metadata.Name == key.Name || Selects(b))))
-                await client.ApplyAsync(ResourceTypes.DisruptionBudgets, Of(deployment, version), cancellationToken);
+                await client.ApplyAsync(ResourceTypes.DisruptionBudgets, Of(deployment), cancellationToken);
             else if (own is not null)
                 await client.DeleteAsync(ResourceTypes.DisruptionBudgets, key, own.Metadata.Uid, cancellationToken);
         }
@@ -81,7 +78,7 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
     private static bool IsCopy(V1PodDisruptionBudget budget) =>
         budget.GetLabel(PicoNames.ManagedBy) == PicoNames.Controller && budget.Metadata.OwnerReferences?.Any(o => o.Name == budget.Metadata.Name) != true;
 
-    private static V1PodDisruptionBudget Of(V1Deployment deployment, ServerVersion version) => new()
+    private static V1PodDisruptionBudget Of(V1Deployment deployment) => new()
     {
         ApiVersion = ResourceTypes.DisruptionBudgets.ApiVersion,
         Kind = ResourceTypes.DisruptionBudgets.Kind,
@@ -97,7 +94,7 @@ internal sealed partial class GatewayBudget(KubeClient client, TimeProvider time
             MaxUnavailable = 1,
             Selector = deployment.Spec.Selector,
             // Agents that do not start must not hold up a node's drain.
-            UnhealthyPodEvictionPolicy = version.HasLabelKeysAndEvictionPolicies ? "AlwaysAllow" : null,
+            UnhealthyPodEvictionPolicy = "AlwaysAllow",
         },
     };
 

@@ -14,7 +14,7 @@ namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 /// It waits for <see cref="LeftoverAgents"/> to remove the Deployment of a restored backup.
 /// </summary>
 internal sealed partial class GatewayReconciler(
-    KubeClient client, ClusterView view, LeftoverAgents leftovers, AgentTemplate template, ApiVersion version, TimeProvider time, ILogger logger)
+    KubeClient client, ClusterView view, LeftoverAgents leftovers, AgentTemplate template, TimeProvider time, ILogger logger)
 {
     /// <summary>ServiceAccounts are not watched, for one in a hundred would be an agent's: after this time one may be gone.</summary>
     private static readonly TimeSpan Trusted = TimeSpan.FromMinutes(5);
@@ -53,7 +53,7 @@ internal sealed partial class GatewayReconciler(
         var isUnchanged = applied.Hash == hash && applied.Generation == existing?.Generation;
         if (!isSound || !isRecent || !isUnchanged)
         {
-            var deployment = Gateway.Deployment(endpoint, port, template, await _namespaces.ReadAsync(key.Namespace, stop), version.Current);
+            var deployment = Gateway.Deployment(endpoint, port, template, await _namespaces.ReadAsync(key.Namespace, stop));
             var account = Gateway.ServiceAccount(endpoint);
             deployment.Metadata.Labels[PicoNames.Release] = account.Metadata.Labels[PicoNames.Release] = view.Releases.Own;
             deployment.Spec.Template.Metadata.Labels[PicoNames.Release] = view.Releases.Own;
@@ -61,7 +61,7 @@ internal sealed partial class GatewayReconciler(
             {
                 await client.ApplyAsync(ResourceTypes.ServiceAccounts, account, stop);
                 var written = await client.ApplyAsync(ResourceTypes.Deployments, deployment, stop);
-                await _budget.ApplyAsync(written, version.Current, stop);
+                await _budget.ApplyAsync(written, stop);
                 _applied[uid] = (hash, written.Metadata.Generation ?? 0, time.GetTimestamp());
                 LogApplied($"{key}");
             }

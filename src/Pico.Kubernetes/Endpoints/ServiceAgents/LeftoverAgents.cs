@@ -14,7 +14,7 @@ namespace Pico.Kubernetes.Endpoints.ServiceAgents;
 /// None is adopted, because their selectors hold the old UID. A resource that wants agents gets new ones.
 /// Services are adopted instead, because they hold the ports.
 /// </summary>
-internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view, ApiVersion version, ILogger logger)
+internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view, ILogger logger)
 {
     /// <summary>Returns the rules for a namespace, based on its cached PicoEndpoints.</summary>
     public LeftoverRules RulesFor(string @namespace) => new(view.Releases.Own, view.Endpoints.In(@namespace));
@@ -49,8 +49,7 @@ internal sealed partial class LeftoverAgents(KubeClient client, ClusterView view
         var key = deployment.Key;
         if (await client.GetAsync(ResourceTypes.ServiceAccounts, key.Namespace, key.Name, stop) is { } account)
             await RemoveAccountAsync(account, stop);
-        if (version.Current.HasStableSlicesAndBudgets)
-            await DeleteWhereAsync(ResourceTypes.DisruptionBudgets, ListQuery.ForName(key.Namespace, key.Name), IsLeftover, stop);
+        await DeleteWhereAsync(ResourceTypes.DisruptionBudgets, ListQuery.ForName(key.Namespace, key.Name), IsLeftover, stop);
         await TryDeleteAsync(ResourceTypes.Deployments, key, deployment.Uid, stop);
 
         // Skip a budget that has an owner. Kubernetes deletes it with that owner, which may be the new Deployment by now.

@@ -170,6 +170,6 @@ internal sealed partial class CertificateKeeper(KubeClient client, string @names
 
     [LoggerMessage(6425, LogLevel.Warning,
         "Set the failure policy of {Configuration} to Ignore: without match conditions, Fail would reject all pods while no controller runs. "
-        + "Render the chart with your cluster's --kube-version")]
+        + "Upgrade the cluster, which has dropped them")]
     private partial void LogIgnoresFailures(string configuration);
 }

@@ -15,7 +15,7 @@ namespace Pico.Kubernetes.Injector.Webhook;
 
 /// <summary>The webhook's HTTPS port: <c>POST /inject</c> with an AdmissionReview.</summary>
 internal sealed partial class WebhookHost(
-    WebhookOptions options, PodInjector injector, ApiVersion version, ServingCertificate certificate, ControllerMetrics metrics, TimeProvider time, ILoggerFactory loggers)
+    WebhookOptions options, PodInjector injector, ServingCertificate certificate, ControllerMetrics metrics, TimeProvider time, ILoggerFactory loggers)
     : IAsyncDisposable
 {
     private const string Path = "/inject";
@@ -112,9 +112,9 @@ internal sealed partial class WebhookHost(
     // Only a pod that gets an agent waits for its namespace to be read.
     private async Task<InjectionResult> InjectAsync(JsonObject pod, string @namespace, CancellationToken cancellationToken)
     {
-        var result = injector.Inject(pod, @namespace, version.ForSidecars);
+        var result = injector.Inject(pod, @namespace);
         return result.Outcome == InjectionOutcome.Injected && Namespaces is not null
-            ? injector.Inject(pod, @namespace, version.ForSidecars, await Namespaces.ReadAsync(@namespace, cancellationToken), version.Current.HasSleepHooks)
+            ? injector.Inject(pod, @namespace, await Namespaces.ReadAsync(@namespace, cancellationToken))
             : result;
     }
 

@@ -28,12 +28,10 @@ public sealed class PodTerminationTests : IAsyncDisposable
         _service.Dispose();
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Stream_OutlivesTheHook_UntilThePodsTimeIsUp(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Stream_OutlivesTheHook_UntilThePodsTimeIsUp()
     {
-        var (stream, socket) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (stream, socket) = await RunHookAsync(TestContext.Current.CancellationToken);
         using var application = socket;
 
         _clock.Pass(Limit - Hold - TimeSpan.FromMilliseconds(1));
@@ -44,12 +42,10 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.Contains("1 of its streams did not finish", (await stream.Tunnel.Completion).Message, StringComparison.Ordinal);
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Client_ThatNeverCloses_GetsTheLastBytes_AndDoesNotHoldThePod(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Client_ThatNeverCloses_GetsTheLastBytes_AndDoesNotHoldThePod()
     {
-        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (stream, application) = await RunHookAsync(TestContext.Current.CancellationToken);
 
         await application.SendAsync("bye"u8.ToArray());
         var stopped = ExitAsync(application);
@@ -60,12 +56,10 @@ public sealed class PodTerminationTests : IAsyncDisposable
         await stopped;
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Client_ThatStopsReading_KeepsItsStreamWhileTheApplicationRuns_ButDoesNotHoldThePod(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Client_ThatStopsReading_KeepsItsStreamWhileTheApplicationRuns_ButDoesNotHoldThePod()
     {
-        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (stream, application) = await RunHookAsync(TestContext.Current.CancellationToken);
         await FillAsync(application);
         application.Shutdown(SocketShutdown.Send);
         for (var i = 0; i < 35; i++)
@@ -77,12 +71,10 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.Contains("1 of its streams did not finish", (await stream.Tunnel.Completion).Message, StringComparison.Ordinal);
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Client_ThatIsBehindWhenTheApplicationExits_GetsTheRest(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Client_ThatIsBehindWhenTheApplicationExits_GetsTheRest()
     {
-        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (stream, application) = await RunHookAsync(TestContext.Current.CancellationToken);
         Assert.True(await PollAsync(_agent!.Run));
         var sent = await FillAsync(application);
         var stopped = ExitAsync(application);
@@ -95,13 +87,11 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.Equal(sent, received.Length);
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task SlowClient_GetsTheRest_LongAfterTheApplicationHasExited(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task SlowClient_GetsTheRest_LongAfterTheApplicationHasExited()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
-        var (stream, application) = await RunHookAsync(isNative, cancellationToken);
+        var (stream, application) = await RunHookAsync(cancellationToken);
         var sent = await FillAsync(application);
         var stopped = ExitAsync(application);
         var client = stream.AsStream();
@@ -119,23 +109,19 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.Equal(sent, rest.Length);
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Client_ThatStallsAsTheApplicationExits_HoldsThePodForTwoSeconds(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Client_ThatStallsAsTheApplicationExits_HoldsThePodForTwoSeconds()
     {
-        var (_, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (_, application) = await RunHookAsync(TestContext.Current.CancellationToken);
         await FillAsync(application);
 
         Assert.InRange(await PollUntilCutAsync(ExitAsync(application)), 19 * Poll, 22 * Poll);
     }
 
-    [Theory(Timeout = 60_000)]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Client_ThatKeepsSending_DoesNotHoldThePod(bool isNative)
+    [Fact(Timeout = 60_000)]
+    public async Task Client_ThatKeepsSending_DoesNotHoldThePod()
     {
-        var (stream, application) = await RunHookAsync(isNative, TestContext.Current.CancellationToken);
+        var (stream, application) = await RunHookAsync(TestContext.Current.CancellationToken);
 
         var waited = await PollUntilCutAsync(ExitAsync(application), () => stream.WriteAsync(new byte[100]).AsTask());
 
@@ -145,7 +131,7 @@ public sealed class PodTerminationTests : IAsyncDisposable
     [Fact(Timeout = 60_000)]
     public async Task BusyStream_OfAServiceThatStillRuns_GetsOneSecond()
     {
-        var (stream, socket) = await RunHookAsync(isNative: true, TestContext.Current.CancellationToken);
+        var (stream, socket) = await RunHookAsync(TestContext.Current.CancellationToken);
         using var service = socket;
         var client = stream.AsStream();
 
@@ -206,8 +192,8 @@ public sealed class PodTerminationTests : IAsyncDisposable
         return true;
     }
 
-    // Opens a stream that keeps the hook waiting for all of its time. As in a pod, a plain container then gets SIGTERM.
-    private async Task<(TunnelStream Stream, Socket Application)> RunHookAsync(bool isNative, CancellationToken cancellationToken)
+    // Opens a stream that keeps the hook waiting for all of its time.
+    private async Task<(TunnelStream Stream, Socket Application)> RunHookAsync(CancellationToken cancellationToken)
     {
         var endpoint = _service.Spec() with { Protocol = EndpointProtocol.Http };
         var options = new AgentOptions
@@ -217,7 +203,7 @@ public sealed class PodTerminationTests : IAsyncDisposable
             Endpoints = [endpoint],
             BindAddress = "127.0.0.1:0",
             GracePeriod = Hold,
-            Sidecar = new(Limit, isNative),
+            Sidecar = new(Limit),
         };
         _agent = new(options, time: _clock);
         var (tunnel, handler) = await _node.NextTunnelAsync(cancellationToken);
@@ -233,8 +219,6 @@ public sealed class PodTerminationTests : IAsyncDisposable
         Assert.False(hook.IsCompleted);
         _clock.Advance(Hold);
         await hook;
-        if (!isNative)
-            _ = _agent.StopAsync();
         return (stream, application);
     }
 

@@ -80,6 +80,6 @@ public sealed class OddAddressTests : IDisposable
     {
         var pod = Manifests.Parse($"metadata: {{name: a, annotations: {{{annotations}}}}}\nspec: {{containers: [{{name: main, image: a}}]}}");
         var injector = new PodInjector(new AgentTemplate(), new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
-        return injector.Inject(pod, "shop", new(1, 34));
+        return injector.Inject(pod, "shop");
     }
 }

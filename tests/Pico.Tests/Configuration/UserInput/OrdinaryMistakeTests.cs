@@ -215,7 +215,7 @@ public sealed class OrdinaryMistakeTests : IDisposable
     {
         var template = new AgentTemplate { ClientAudience = "pico-clients" };
         var pod = Manifests.Parse($"metadata: {{name: a, annotations: {{{annotations}}}}}\nspec: {{containers: [{{name: main, image: a}}]}}");
-        return new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef").Inject(pod, "shop", new(1, 34));
+        return new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef").Inject(pod, "shop");
     }
 
     private string Read(string name) => File.ReadAllText(_folder.File(name));

@@ -27,9 +27,6 @@ internal sealed class FakeApiServer : HttpMessageHandler
     /// <summary>Answers instead, if it gives something.</summary>
     public Func<HttpRequestMessage, HttpResponseMessage?> Intercept { get; set; } = static _ => null;
 
-    /// <summary>The version of Kubernetes is 1 and this.</summary>
-    public int Minor { get; init; } = 20;
-
     public DateTime Now { get; set; } = new(2026, 1, 1, 0, 0, 0, DateTimeKind.Utc);
 
     public KubeClient Connect(TimeProvider time) => new(new HttpClient(this, disposeHandler: false) { BaseAddress = new Uri("http://api") }, null, time);
@@ -140,7 +137,7 @@ internal sealed class FakeApiServer : HttpMessageHandler
     private HttpResponseMessage Answer(string method, string path, Dictionary<string, string> query, JsonObject? body)
     {
         if (path == "/version")
-            return Json(new JsonObject { ["major"] = "1", ["minor"] = $"{Minor}" });
+            return Json(new JsonObject { ["major"] = "1", ["minor"] = "34" });
         if (method == "GET" && query.ContainsKey("watch"))
             return StartWatch(path, query);
         var target = path.EndsWith("/status", StringComparison.Ordinal) || path.EndsWith("/scale", StringComparison.Ordinal) ? path[..path.LastIndexOf('/')] : path;

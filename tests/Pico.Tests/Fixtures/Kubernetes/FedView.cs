@@ -14,12 +14,12 @@ internal sealed class FedView : IDisposable
     {
         options ??= new();
         Client = Api.Connect(Clock);
-        View = new(Client, options, new(Client, options, Clock, NullLogger.Instance), new(1, 34), Clock, NullLogger.Instance);
+        View = new(Client, options, new(Client, options, Clock, NullLogger.Instance), Clock, NullLogger.Instance);
     }
 
     public TestClock Clock { get; } = new();
 
-    public FakeApiServer Api { get; } = new() { Minor = 34 };
+    public FakeApiServer Api { get; } = new();
 
     public KubeClient Client { get; }
 

@@ -16,7 +16,7 @@ internal static class InjectedPods
         var pod = Manifests.Parse($"metadata: {{labels: {{app: {app}}}, annotations: {{ {annotations} }} }}\nspec: {{containers: [{{name: app}}]}}");
         rules ??= new(new HashSet<string> { "endpoints" }, static (_, _) => null);
         var injector = new PodInjector(new() { Port = agentPort, ClientAudience = "clients" }, new([]), rules, static () => "0123456789abcdef");
-        return Rfc6902.Apply(pod, injector.Inject(pod, "shop", new(1, 34)).Patch!);
+        return Rfc6902.Apply(pod, injector.Inject(pod, "shop").Patch!);
     }
 
     /// <summary>Marks the pod as running on loopback, and as Ready since <paramref name="since"/>.</summary>

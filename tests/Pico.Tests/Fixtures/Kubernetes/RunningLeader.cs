@@ -2,7 +2,6 @@ using System.Diagnostics.Metrics;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
-using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Controller;
 using Pico.Kubernetes.Observing;
@@ -26,12 +25,11 @@ internal sealed class RunningLeader : IAsyncDisposable
         var time = clock ?? PacedClock.Shared;
         (_api, options.Namespace, options.Webhook.CertificateFile) = (api, "pico", "given");
         var client = api.Connect(time);
-        var version = new ApiVersion(client, time, NullLogger.Instance);
         Releases = new(client, options, time, NullLogger.Instance);
         Metrics = new(_services.GetRequiredService<IMeterFactory>());
         _run = Task.WhenAll(
-            version.RunAsync(_stop.Token), Releases.RunAsync(_stop.Token),
-            new LeaderTerm(client, options, "test", version, Metrics, time, NullLogger.Instance).RunAsync(Releases, _stop.Token));
+            Releases.RunAsync(_stop.Token),
+            new LeaderTerm(client, options, "test", Metrics, time, NullLogger.Instance).RunAsync(Releases, _stop.Token));
     }
 
     public ControllerMetrics Metrics { get; }

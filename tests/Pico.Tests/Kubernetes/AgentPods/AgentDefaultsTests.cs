@@ -220,7 +220,7 @@ public sealed class AgentDefaultsTests
     {
         var pod = Manifests.Parse($"metadata: {{annotations: {{pico.dev/endpoints: web/80, {annotations} }} }}\nspec: {{containers: [{{name: app}}]}}");
         var injector = new PodInjector(_options.Agent, InjectionPolicy.Of(_options), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
-        result = injector.Inject(pod, "shop", new(1, 34));
+        result = injector.Inject(pod, "shop");
         return KubeJson.Deserialize<V1Pod>(Rfc6902.Apply(pod, result.Patch!).ToJsonString()).Spec;
     }
 }

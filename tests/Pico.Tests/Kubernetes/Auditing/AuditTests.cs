@@ -28,18 +28,16 @@ public sealed class AuditTests
         await Eventually.TrueAsync(() => leader.Metrics.Problems.Count == 0);
     }
 
-    [Theory]
-    [InlineData("team", "injector.namespaceSelector")]
-    [InlineData("kubernetes.io/metadata.name", "kubectl label namespace shop kubernetes.io/metadata.name=shop")]
-    public async Task Pod_InANamespaceThatTheWebhookDoesNotSelect_IsNotMissed(string label, string advice)
+    [Fact]
+    public async Task Pod_InANamespaceThatTheWebhookDoesNotSelect_IsNotMissed()
     {
         using var api = new FakeApiServer();
-        ReleaseTests.Install(api, "pico", $"matchExpressions: [{{key: {label}, operator: In, values: [shop]}}]");
+        ReleaseTests.Install(api, "pico", "matchExpressions: [{key: team, operator: In, values: [shop]}]");
         api.Put("/api/v1/namespaces/shop", "{}");
         api.Put("/api/v1/namespaces/shop/pods/web", Manifests.Parse(Asking));
         await using var leader = new RunningLeader(api, new() { Release = "pico" });
 
-        Assert.Contains(advice, await leader.EventAsync("web", "InjectionSkipped"), StringComparison.Ordinal);
+        Assert.Contains("injector.namespaceSelector", await leader.EventAsync("web", "InjectionSkipped"), StringComparison.Ordinal);
         Assert.Equal(0, leader.Metrics.MissedPods());
     }
 

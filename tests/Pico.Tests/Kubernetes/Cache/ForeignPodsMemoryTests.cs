@@ -57,7 +57,7 @@ public sealed class ForeignPodsMemoryTests(ITestOutputHelper output)
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         var (time, options) = (new TestClock(), new ControllerOptions { Namespace = "pico" });
         using var client = api.Connect(time);
-        var view = new ClusterView(client, options, new(client, options, time, NullLogger.Instance), new(1, 34), time, NullLogger.Instance);
+        var view = new ClusterView(client, options, new(client, options, time, NullLogger.Instance), time, NullLogger.Instance);
         var atLastPage = 0L;
         api.Intercept = ListPods;
         var before = GC.GetTotalMemory(forceFullCollection: true);

@@ -89,7 +89,7 @@ public sealed class ReleaseTests
     public async Task Gateway_OfAHeadlessService_ConnectsToTheTargetPort(string address, string target, int dialed)
     {
         using var api = WithService($"clusterIP: {address}, selector: {{app: web}}, ports: [{{port: 80, targetPort: {target}}}]");
-        api.Put("/apis/discovery.k8s.io/v1beta1/namespaces/shop/endpointslices/web-1", Manifests.Slice("web", isReady: false));
+        api.Put("/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices/web-1", Manifests.Slice("web", isReady: false));
         await using var leader = new RunningLeader(api, new());
 
         await leader.ReadyAsync("False", "NoEndpoints");

@@ -170,7 +170,7 @@ public sealed class RecordedIdTests : IAsyncLifetime
         await using var leader = new RunningLeader(Api, options);
         await leader.Releases.Synced;
         using var client = Api.Connect(PacedClock.Shared);
-        var view = new ClusterView(client, options, leader.Releases, new(1, 34), clock, NullLogger.Instance);
+        var view = new ClusterView(client, options, leader.Releases, clock, NullLogger.Instance);
         view.Claims.NoteRecord(new((await client.GetAsync<V1ConfigMap>(ResourceTypes.ConfigMaps, "pico", "pico-ids", stop))!));
         var pruner = new IdRegistryPruner(client, view, clock, NullLogger.Instance);
         var whole = RegistryScene.EntriesIn(Api);

@@ -320,24 +320,16 @@ public sealed class DiscoveryTests : INodeObserver, IDisposable
         Assert.Null(claims.Find("free").Namespace);
     }
 
-    [Theory]
-    [InlineData("21", "policy/v1beta1")]
-    [InlineData("22", "policy/v1")]
-    [InlineData("34+", "policy/v1")]
-    public async Task Eviction_IsAskedForInTheVersionThatTheApiServerHas_AndForThisPodOnly(string minor, string apiVersion)
+    [Fact]
+    public async Task Eviction_IsAskedForThisPodOnly()
     {
         string? asked = null;
-        _api.Intercept = r => r.RequestUri!.AbsolutePath switch
-        {
-            "/version" => FakeApiServer.Json(new() { ["major"] = "1", ["minor"] = minor }),
-            Pods + "server-0/eviction" => Note(r),
-            _ => null,
-        };
+        _api.Intercept = r => r.RequestUri!.AbsolutePath == Pods + "server-0/eviction" ? Note(r) : null;
 
         Assert.True(await EvictAsync());
 
         Assert.Equal(
-            $$$"""POST {"apiVersion":"{{{apiVersion}}}","deleteOptions":{"preconditions":{"uid":"uid-a"}},"kind":"Eviction","metadata":{"name":"server-0","namespace":"pico"}}""", asked);
+            """POST {"apiVersion":"policy/v1","deleteOptions":{"preconditions":{"uid":"uid-a"}},"kind":"Eviction","metadata":{"name":"server-0","namespace":"pico"}}""", asked);
 
         HttpResponseMessage Note(HttpRequestMessage request)
         {

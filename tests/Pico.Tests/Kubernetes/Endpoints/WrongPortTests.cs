@@ -17,7 +17,7 @@ namespace Pico.Tests.Kubernetes.Endpoints;
 public sealed class WrongPortTests : IAsyncLifetime
 {
     private readonly HeldDate _date = new();
-    private readonly FakeApiServer _api = new() { Minor = 34 };
+    private readonly FakeApiServer _api = new();
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
     private readonly List<RunningAgent> _agents = [];
     private readonly Socket _application;

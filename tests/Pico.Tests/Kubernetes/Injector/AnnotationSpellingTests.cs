@@ -57,7 +57,7 @@ public sealed class AnnotationSpellingTests
     [InlineData(",", "NAME/PORT")]
     public void Endpoints_ThatCannotBeResolved_DenyThePod(string written, string expected)
     {
-        var result = _injector.Inject(Pod("pico.dev/endpoints", written), "shop", new(1, 34));
+        var result = _injector.Inject(Pod("pico.dev/endpoints", written), "shop");
 
         Assert.Equal(InjectionOutcome.Denied, result.Outcome);
         Assert.Contains(expected, Assert.Single(result.Problems), StringComparison.Ordinal);
@@ -74,7 +74,7 @@ public sealed class AnnotationSpellingTests
     private V1Pod Inject(string name, string value)
     {
         var pod = Pod(name, value);
-        var result = _injector.Inject(pod, "shop", new(1, 34));
+        var result = _injector.Inject(pod, "shop");
         Assert.Empty(result.Problems);
         var stored = KubernetesJson.Deserialize<V1Pod>(Rfc6902.Apply(pod, result.Patch!).ToJsonString());
         stored.Metadata.NamespaceProperty = "shop";

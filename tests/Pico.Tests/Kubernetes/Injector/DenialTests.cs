@@ -65,11 +65,11 @@ public sealed class DenialTests
     {
         var pod = Manifests.Parse($"metadata: {{{metadata}}}\nspec: {{containers: [{{name: app}}]}}");
 
-        var result = _injector.Inject(pod, "shop", new(1, 34));
+        var result = _injector.Inject(pod, "shop");
 
         Assert.Equal(InjectionOutcome.Denied, result.Outcome);
         Assert.Equal($"pico.dev/inject is \"{value}\": expected \"true\" or \"false\"", Assert.Single(result.Problems));
-        Assert.Equal(InjectionOutcome.Skipped, _injector.Inject(pod, "excluded", new(1, 34)).Outcome);
+        Assert.Equal(InjectionOutcome.Skipped, _injector.Inject(pod, "excluded").Outcome);
     }
 
     [Fact]
@@ -87,7 +87,7 @@ public sealed class DenialTests
     [InlineData("shop", "pico.dev/log.level: debug")]
     [InlineData("excluded", "pico.dev/endpoints: 'web:8080', pico.dev/access: token")]
     public void Pod_WithADoubtAtMost_OrThatIsNotForPico_IsAllowed(string @namespace, string annotations) =>
-        Assert.NotEqual(InjectionOutcome.Denied, _injector.Inject(Pod(annotations), @namespace, new(1, 34)).Outcome);
+        Assert.NotEqual(InjectionOutcome.Denied, _injector.Inject(Pod(annotations), @namespace).Outcome);
 
     /// <summary>0.15.0 has admitted such pods, and a backup brings them back with their sidecars. A copy by kubectl debug has no labels.</summary>
     [Theory]
@@ -103,7 +103,7 @@ public sealed class DenialTests
         if (!keepsLabels)
             pod["metadata"]!.AsObject().Remove("labels");
 
-        Assert.Equal(InjectionResult.NotAsked, _injector.Inject(pod, "shop", new(1, 34)));
+        Assert.Equal(InjectionResult.NotAsked, _injector.Inject(pod, "shop"));
     }
 
     private static JsonObject Pod(string annotations) =>
@@ -111,7 +111,7 @@ public sealed class DenialTests
 
     private IReadOnlyList<string> Deny(string annotations)
     {
-        var result = _injector.Inject(Pod(annotations), "shop", new(1, 34));
+        var result = _injector.Inject(Pod(annotations), "shop");
         Assert.Equal((InjectionOutcome.Denied, null), (result.Outcome, result.Patch));
         return result.Problems;
     }

@@ -68,18 +68,16 @@ public sealed class ForwardInjectionTests
         Assert.Equal("127.0.0.1:8006", Variable(pod.Spec.InitContainers[0], "PICO_PROBE_ADDR"));
         Assert.Equal(":8005", Variable(pod.Spec.InitContainers[1], "PICO_BIND_ADDR"));
         Assert.Distinct(pod.Spec.Volumes.Select(v => v.Name));
-        Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop", new(1, 34)));
+        Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop"));
     }
 
-    [Theory]
-    [InlineData(34)]
-    [InlineData(25)]
-    public void Pod_WithAPortForAll_GivesItsOwnContainersTheUrl_AndOnlyTheSidecarTheFile_AndOnlyOnce(int minor)
+    [Fact]
+    public void Pod_WithAPortForAll_GivesItsOwnContainersTheUrl_AndOnlyTheSidecarTheFile_AndOnlyOnce()
     {
         const string Spec = "initContainers: [{name: migrate}], containers: [{name: app, env: [{name: ACME, value: $(PICO_FORWARD_URL)/acme-db}]}, "
             + "{name: own, env: [{name: PICO_FORWARD_URL, value: elsewhere}]}]";
 
-        var (pod, result) = Inject("pico.dev/forward: '5432=acme-db,15432=*', pico.dev/endpoints: web/8080", Spec, minor);
+        var (pod, result) = Inject("pico.dev/forward: '5432=acme-db,15432=*', pico.dev/endpoints: web/8080", Spec);
 
         Assert.Empty(result.Problems);
         var containers = PodResources.Containers(pod.Spec).ToDictionary(c => c.Name);
@@ -93,7 +91,7 @@ public sealed class ForwardInjectionTests
         var mount = Assert.Single(containers.Values.SelectMany(c => c.VolumeMounts ?? []), m => m.Name == volume.Name);
         Assert.Equal(($"{mount.MountPath}/ports", null), (Variable(sidecar, "PICO_PORTS_FILE"), mount.ReadOnlyProperty));
         Assert.Contains(mount, sidecar.VolumeMounts);
-        Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop", new(1, minor)));
+        Assert.Equal(InjectionResult.NotAsked, Injector().Inject(JsonNode.Parse(KubernetesJson.Serialize(pod))!.AsObject(), "shop"));
     }
 
     [Fact]
@@ -142,19 +140,6 @@ public sealed class ForwardInjectionTests
     }
 
     [Fact]
-    public void Pod_WithoutNativeSidecars_StartsTheSidecarFirst_AndKeepsItsDefaultContainer()
-    {
-        var (pod, _) = Inject(Both, App, minor: 25);
-
-        Assert.Equal(["pico-forward", "app", "pico-agent"], pod.Spec.Containers.Select(c => c.Name));
-        var hooks = pod.Spec.Containers[0].Lifecycle;
-        Assert.Equal("probe", hooks.PostStart.Exec.Command[1]);
-        Assert.Equal(["drain", "--timeout", "7d"], hooks.PreStop.Exec.Command.Skip(1).Take(3));
-        Assert.NotNull(pod.Spec.Containers[1].Lifecycle.PreStop.HttpGet);
-        Assert.Equal("app", pod.GetAnnotation("kubectl.kubernetes.io/default-container"));
-    }
-
-    [Fact]
     public void Sidecar_InAMesh_StartsAfterANativeProxy()
     {
         var (pod, _) = Inject(Forwards, "initContainers: [{name: istio-init}, {name: istio-proxy, restartPolicy: Always}, {name: migrate}], " + App);
@@ -193,9 +178,8 @@ public sealed class ForwardInjectionTests
     }
 
     [Fact]
-    public void Pod_ThatRunsToItsEnd_GetsTheSidecarOnlyAsANativeOne()
+    public void Pod_ThatRunsToItsEnd_GetsTheSidecar()
     {
-        Assert.Equal(SkipReason.Job, Inject(Forwards, "restartPolicy: Never, " + App, minor: 28).Result.Reason);
         Assert.Equal(InjectionOutcome.Injected, Inject(Forwards, "restartPolicy: Never, " + App).Result.Outcome);
     }
 
@@ -251,14 +235,13 @@ public sealed class ForwardInjectionTests
     }
 
     [Theory]
-    [InlineData(Forwards, "hostNetwork: true, ", 34, "every process on the node")]
-    [InlineData(Forwards, "os: {name: windows}, ", 34, "Windows")]
-    [InlineData(Forwards, "volumes: [{name: pico-forward-token}], ", 34, "rename the volume")]
-    [InlineData(Forwards, "", 28, "would prevent the Job from completing")]
-    [InlineData("pico.io/forward: 5432=acme-db", "", 34, "add an annotation such as pico.dev/forward")]
-    public void JobsPod_ThatCannotHaveTheSidecar_IsLeftAsItIs(string annotations, string spec, int minor, string cause)
+    [InlineData(Forwards, "hostNetwork: true, ", "every process on the node")]
+    [InlineData(Forwards, "os: {name: windows}, ", "Windows")]
+    [InlineData(Forwards, "volumes: [{name: pico-forward-token}], ", "rename the volume")]
+    [InlineData("pico.io/forward: 5432=acme-db", "", "add an annotation such as pico.dev/forward")]
+    public void JobsPod_ThatCannotHaveTheSidecar_IsLeftAsItIs(string annotations, string spec, string cause)
     {
-        var (_, result) = Inject(annotations, spec + App, minor, owner: "Job");
+        var (_, result) = Inject(annotations, spec + App, owner: "Job");
 
         Assert.Null(result.Patch);
         Assert.Contains(cause, Assert.Single(result.Problems), StringComparison.Ordinal);
@@ -268,11 +251,10 @@ public sealed class ForwardInjectionTests
 
     private PodInjector Injector() => new(_template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => $"{Guid.NewGuid():N}");
 
-    private (V1Pod Pod, InjectionResult Result) Inject(
-        string annotations, string spec, int minor = 34, NamespaceFacts? facts = null, string owner = "ReplicaSet")
+    private (V1Pod Pod, InjectionResult Result) Inject(string annotations, string spec, NamespaceFacts? facts = null, string owner = "ReplicaSet")
     {
         var pod = Manifests.Parse($"metadata: {{ownerReferences: [{{kind: {owner}}}], annotations: {{ {annotations} }} }}\nspec: {{ {spec} }}");
-        var result = Injector().Inject(pod, "shop", new(1, minor), facts);
+        var result = Injector().Inject(pod, "shop", facts);
         return (KubernetesJson.Deserialize<V1Pod>((result.Patch is null ? pod : Rfc6902.Apply(pod, result.Patch)).ToJsonString()), result);
     }
 }

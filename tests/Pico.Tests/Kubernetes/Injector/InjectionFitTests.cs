@@ -121,14 +121,15 @@ public sealed class InjectionFitTests : IDisposable
     }
 
     [Fact]
-    public void Mesh_WithoutTheProbeCommandInAPlainContainer_GetsNoProbes_AndStillTheSleepingHook()
+    public void Mesh_WithoutTheProbeCommand_GetsNoProbes_AndStillTheSleepingHook()
     {
         _template.HasProbeCommand = false;
         var pod = Manifests.Parse($"metadata: {{annotations: {{ {Asks} }} }}\nspec: {{ {Meshed} }}");
 
-        var containers = Rfc6902.Apply(pod, Injector().Inject(pod, "shop", ApiVersion.Oldest, hasSleepHooks: true).Patch!)["spec"]!["containers"]!;
+        var injected = Rfc6902.Apply(pod, Injector().Inject(pod, "shop").Patch!);
 
-        Assert.Equal(("sleep", null), (HandlerOf(containers[0]!["lifecycle"]!["preStop"]), HandlerOf(containers[2]!["readinessProbe"])));
+        Assert.Equal("sleep", HandlerOf(injected["spec"]!["containers"]![0]!["lifecycle"]!["preStop"]));
+        Assert.Null(Agent(injected)["readinessProbe"]);
     }
 
     [Fact]
@@ -137,11 +138,11 @@ public sealed class InjectionFitTests : IDisposable
         var (pod, _) = await InjectAsync(Asks, App);
         pod["spec"]!["containers"]!.AsArray().Add(Manifests.Parse("name: istio-proxy"));
 
-        var again = Rfc6902.Apply(pod, Injector().Inject(pod, "shop", new(1, 34)).Patch!);
+        var again = Rfc6902.Apply(pod, Injector().Inject(pod, "shop").Patch!);
 
         Assert.Equal("exec", HandlerOf(Agent(again)["startupProbe"]));
         Assert.True(JsonNode.DeepEquals(Agent(pod)["env"], Agent(again)["env"]));
-        Assert.Null(Injector().Inject(again, "shop", new(1, 34)).Patch);
+        Assert.Null(Injector().Inject(again, "shop").Patch);
     }
 
     [Theory]
@@ -152,7 +153,7 @@ public sealed class InjectionFitTests : IDisposable
     {
         var pod = Manifests.Parse($"metadata: {{annotations: {{ {Asks}{annotations} }} }}\nspec: {{ {App} }}");
 
-        var injected = Rfc6902.Apply(pod, Injector(mayPatch).Inject(pod, "shop", new(1, 34)).Patch!);
+        var injected = Rfc6902.Apply(pod, Injector(mayPatch).Inject(pod, "shop").Patch!);
 
         Assert.Equal(expected, (string?)injected["metadata"]!["annotations"]!["pico.dev/ready"]);
     }
@@ -270,28 +271,6 @@ public sealed class InjectionFitTests : IDisposable
         Assert.Equal(["own", "shared", "pico"], pod["spec"]!["imagePullSecrets"]!.AsArray().Select(s => (string?)s!["name"]));
     }
 
-    [Theory]
-    [InlineData(SidecarMode.Auto, "30", "v1.28.15-eks-aeac579", false)]
-    [InlineData(SidecarMode.Auto, "30", "v1.29.1+k3s1", true)]
-    [InlineData(SidecarMode.Native, "30", "v1.28.0", true)]
-    [InlineData(SidecarMode.Native, "27", "v1.27.0", false)]
-    [InlineData(SidecarMode.Container, "34", "v1.34.0", false)]
-    public async Task NativeSidecars_DependOnTheModeAndTheOldestKubelet(SidecarMode mode, string minor, string kubelet, bool isNative)
-    {
-        Put("/api/v1/nodes", $"status: {{nodeInfo: {{kubeletVersion: {kubelet} }} }}");
-        _answers["/version"] = new JsonObject { ["major"] = "1", ["minor"] = minor };
-        using var client = _api.Connect(PacedClock.Shared);
-        using var stop = new CancellationTokenSource();
-        var version = new ApiVersion(client, PacedClock.Shared, NullLogger.Instance) { Mode = mode };
-
-        var running = version.RunAsync(stop.Token);
-        await version.Known.WaitAsync(TimeSpan.FromSeconds(30), PacedClock.Shared, TestContext.Current.CancellationToken);
-        await stop.CancelAsync();
-        await running;
-
-        Assert.Equal(isNative, version.ForSidecars.HasNativeSidecars);
-    }
-
     private static JsonNode Agent(JsonObject pod) => pod["spec"]!["initContainers"]![0]!;
 
     private static string? HandlerOf(JsonNode? probe) => probe?.AsObject().Single(member => member.Value is JsonObject).Key;
@@ -306,7 +285,7 @@ public sealed class InjectionFitTests : IDisposable
         using var client = _api.Connect(PacedClock.Shared);
         var facts = await new NamespaceReader(client, new TestClock(), NullLogger.Instance).ReadAsync("shop", TestContext.Current.CancellationToken);
         var pod = Manifests.Parse($"metadata: {{labels: {{app: web}}, annotations: {{ {annotations} }} }}\nspec: {{ {spec} }}");
-        var result = Injector().Inject(pod, "shop", new(1, 34), facts, hasSleepHooks: true);
+        var result = Injector().Inject(pod, "shop", facts);
         return (result.Patch is null ? pod : Rfc6902.Apply(pod, result.Patch), result);
     }
 }

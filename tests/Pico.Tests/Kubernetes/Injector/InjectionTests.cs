@@ -3,13 +3,12 @@ using Pico.Cli.Verbs;
 using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Injector;
 using Pico.Kubernetes.Observing;
-using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Settings;
 using Pico.Tests.Fixtures.Kubernetes;
 
 namespace Pico.Tests.Kubernetes.Injector;
 
-/// <summary>Pods in, pods out, for API servers of several versions.</summary>
+/// <summary>Pods in, pods out.</summary>
 public sealed class InjectionTests
 {
     private const string Simple = """
@@ -48,49 +47,25 @@ public sealed class InjectionTests
     private readonly PodInjector _injector =
         new(new AgentTemplate(), new InjectionPolicy(["forbidden"]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
 
-    /// <summary>As API servers have answered <c>/version</c>: Debian's 1.20, EKS, GKE, kubeadm.</summary>
-    public static TheoryData<string, string, string, bool> Versions => new()
+    [Fact]
+    public void Pod_GetsASidecarContainer()
     {
-        { "1.20", "1", "20", false },
-        { "1.25-eks", "1", "25+", false },
-        { "1.28", "1", "28", false },
-        { "1.29-gke", "1", "29", true },
-        { "1.30-eks", "1", "30+", true },
-        { "1.34", "1", "34", true },
-    };
-
-    [Theory]
-    [MemberData(nameof(Versions))]
-    public void Pod_GetsASidecarContainer_WhereThereAreSuch(string name, string major, string minor, bool isNative)
-    {
-        var pod = Inject(Simple, ServerVersion.Parse(major, minor), out var result);
+        var pod = Inject(Simple, out var result);
 
         Assert.Equal(InjectionOutcome.Injected, result.Outcome);
-        Assert.NotEmpty(name);
-        Golden.Check(isNative ? "pod-simple-native" : "pod-simple-plain", pod);
+        Golden.Check("pod-simple-native", pod);
     }
 
     [Fact]
     public void Pod_WithManySettings_GetsThemAll()
     {
-        Golden.Check("pod-rich-native", Inject(Rich, new(1, 34), out var native));
-        Golden.Check("pod-rich-plain", Inject(Rich, new(1, 20), out var plain));
+        Golden.Check("pod-rich-native", Inject(Rich, out var result));
 
-        Assert.Empty(native.Problems);
-        Assert.Empty(plain.Problems);
+        Assert.Empty(result.Problems);
     }
 
-    [Theory]
-    [InlineData(20)]
-    [InlineData(34)]
-    public void Pod_ThatWasInjected_IsLeftAsItIs(int minor)
-    {
-        var once = Inject(Rich, new(1, minor), out _);
-
-        var again = _injector.Inject(once, "shop", new(1, minor));
-
-        Assert.Equal(InjectionResult.NotAsked, again);
-    }
+    [Fact]
+    public void Pod_ThatWasInjected_IsLeftAsItIs() => Assert.Equal(InjectionResult.NotAsked, _injector.Inject(Inject(Rich, out _), "shop"));
 
     [Theory]
     [InlineData("metadata: {}\nspec: {containers: [{name: a}]}")]
@@ -98,22 +73,20 @@ public sealed class InjectionTests
     [InlineData("metadata: {labels: {pico.dev/component: server}, annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}")]
     public void Pod_ThatDoesNotAsk_IsNotTouched(string pod)
     {
-        var result = _injector.Inject(Manifests.Parse(pod), "shop", new(1, 34));
+        var result = _injector.Inject(Manifests.Parse(pod), "shop");
 
         Assert.Equal(InjectionResult.NotAsked, result);
     }
 
     [Theory]
-    [InlineData("kube-system", "", 34, "the namespace kube-system is excluded")]
-    [InlineData("forbidden", "", 34, "the namespace forbidden is excluded")]
-    [InlineData("shop", "hostNetwork: true", 34, "it uses the host network")]
-    [InlineData("shop", "restartPolicy: Never", 28, "it belongs to a Job")]
-    public void Pod_ThatCannotHaveAnAgent_IsLeftAlone_WithAReason(string @namespace, string spec, int minor, string reason)
+    [InlineData("kube-system", "", "the namespace kube-system is excluded")]
+    [InlineData("forbidden", "", "the namespace forbidden is excluded")]
+    [InlineData("shop", "hostNetwork: true", "it uses the host network")]
+    public void Pod_ThatCannotHaveAnAgent_IsLeftAlone_WithAReason(string @namespace, string spec, string reason)
     {
-        var owner = spec.StartsWith("restartPolicy", StringComparison.Ordinal) ? "ownerReferences: [{kind: Job, name: j, uid: u, apiVersion: batch/v1}], " : "";
-        var pod = Manifests.Parse($"metadata: {{{owner}annotations: {{pico.dev/inject: 'true'}}}}\nspec:\n  containers: [{{name: a}}]\n  {spec}");
+        var pod = Manifests.Parse($"metadata: {{annotations: {{pico.dev/inject: 'true'}}}}\nspec:\n  containers: [{{name: a}}]\n  {spec}");
 
-        var result = _injector.Inject(pod, @namespace, new(1, minor));
+        var result = _injector.Inject(pod, @namespace);
 
         Assert.Equal(InjectionOutcome.Skipped, result.Outcome);
         Assert.Null(result.Patch);
@@ -121,11 +94,11 @@ public sealed class InjectionTests
     }
 
     [Fact]
-    public void PodOfAJob_GetsASidecarContainer_WhereThereAreSuch()
+    public void PodOfAJob_GetsASidecarContainer()
     {
         var pod = Manifests.Parse("metadata: {ownerReferences: [{kind: Job, name: j, uid: u, apiVersion: batch/v1}], annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}");
 
-        Assert.Equal(InjectionOutcome.Injected, _injector.Inject(pod, "shop", new(1, 29)).Outcome);
+        Assert.Equal(InjectionOutcome.Injected, _injector.Inject(pod, "shop").Outcome);
     }
 
     [Fact]
@@ -133,7 +106,7 @@ public sealed class InjectionTests
     {
         var image = new string('a', 200_000);
 
-        var pod = Inject($"metadata: {{annotations: {{pico.dev/inject: 'true', pico.dev/image: '{image}'}}}}\nspec: {{containers: [{{name: a}}]}}", new(1, 34), out _);
+        var pod = Inject($"metadata: {{annotations: {{pico.dev/inject: 'true', pico.dev/image: '{image}'}}}}\nspec: {{containers: [{{name: a}}]}}", out _);
 
         Assert.InRange(pod["metadata"]!["annotations"]!.AsObject().Sum(a => a.Key.Length + ((string)a.Value!).Length), 200_000, 256 * 1024);
     }
@@ -149,8 +122,8 @@ public sealed class InjectionTests
     [InlineData("pico.dev/follow-readiness", "no", "expected true or false")]
     public void BadAnnotation_IsTold_AndItsDefaultStands(string name, string value, string expected)
     {
-        var good = Inject("metadata: {annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}", new(1, 34), out _);
-        var bad = Inject($"metadata: {{annotations: {{pico.dev/inject: 'true', {name}: '{value}'}}}}\nspec: {{containers: [{{name: a}}]}}", new(1, 34), out var result);
+        var good = Inject("metadata: {annotations: {pico.dev/inject: 'true'}}\nspec: {containers: [{name: a}]}", out _);
+        var bad = Inject($"metadata: {{annotations: {{pico.dev/inject: 'true', {name}: '{value}'}}}}\nspec: {{containers: [{{name: a}}]}}", out var result);
 
         Assert.Equal(InjectionOutcome.Injected, result.Outcome);
         Assert.Contains(expected, Assert.Single(result.Problems), StringComparison.Ordinal);
@@ -161,7 +134,7 @@ public sealed class InjectionTests
     [Fact]
     public void OptionsThatTheInjectorSets_AreTheAgents()
     {
-        var pod = Inject(Simple, new(1, 34), out _);
+        var pod = Inject(Simple, out _);
 
         var variables = pod["spec"]!["initContainers"]![0]!["env"]!.AsArray().Select(e => (string)e!["name"]!).Where(name => name[0] != '_');
         Assert.Subset(ControllerVerb.AgentOptions.Names.Select(AgentOptionRules.Variable).ToHashSet(), variables.ToHashSet());
@@ -174,7 +147,7 @@ public sealed class InjectionTests
     {
         var template = new AgentTemplate { Server = "wss://pico-upstream.pico.svc:8001", ServerCa = source };
         var result = new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef")
-            .Inject(Manifests.Parse(Simple), "shop", new(1, 34));
+            .Inject(Manifests.Parse(Simple), "shop");
         var spec = Rfc6902.Apply(Manifests.Parse(Simple), result.Patch!)["spec"]!;
 
         Assert.True(JsonNode.DeepEquals(JsonNode.Parse(volume), spec["volumes"]!.AsArray().Single(v => (string?)v!["name"] == "pico-server-ca")));
@@ -192,7 +165,7 @@ public sealed class InjectionTests
         var template = new AgentTemplate { Server = "wss://pico-upstream.pico.svc:8001", ServerCa = "configmap/pico-ca" };
         var pod = $"{{metadata: {{name: web, annotations: {{pico.dev/inject: \"true\", {annotations}}}}}, spec: {{containers: [{{name: app}}]}}}}";
         var result = new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef")
-            .Inject(Manifests.Parse(pod), "shop", new(1, 34));
+            .Inject(Manifests.Parse(pod), "shop");
 
         var agent = Rfc6902.Apply(Manifests.Parse(pod), result.Patch!)["spec"]!["initContainers"]![0]!;
         Assert.Equal(file, Variable(agent, "PICO_SERVER_TLS_CA_FILE"));
@@ -211,7 +184,7 @@ public sealed class InjectionTests
         var template = new AgentTemplate { Server = "ws://pico-upstream.pico.svc:8001", TokenAudience = "tunnels" };
         var pod = $"{{metadata: {{name: web, annotations: {{pico.dev/inject: \"true\", pico.dev/server: \"{server}\"}}}}, spec: {{containers: [{{name: app}}]}}}}";
         var result = new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef")
-            .Inject(Manifests.Parse(pod), "shop", new(1, 34));
+            .Inject(Manifests.Parse(pod), "shop");
 
         var volume = Rfc6902.Apply(Manifests.Parse(pod), result.Patch!)["spec"]!["volumes"]!.AsArray().Single(v => (string?)v!["name"] == "pico-token")!;
         Assert.Equal(audience, (string?)volume["projected"]!["sources"]![0]!["serviceAccountToken"]!["audience"]);
@@ -222,7 +195,7 @@ public sealed class InjectionTests
     {
         const string Endpoints = "web/8080?session=cookie&host=local&access=token+10.0.0.0/8";
 
-        var pod = Inject($"metadata: {{annotations: {{pico.dev/endpoints: '{Endpoints}'}}}}\nspec: {{containers: [{{name: a}}]}}", new(1, 34), out var result);
+        var pod = Inject($"metadata: {{annotations: {{pico.dev/endpoints: '{Endpoints}'}}}}\nspec: {{containers: [{{name: a}}]}}", out var result);
 
         Assert.Empty(result.Problems);
         Assert.Equal(Endpoints, Variable(pod["spec"]!["initContainers"]![0]!, "PICO_ENDPOINTS"));
@@ -231,10 +204,10 @@ public sealed class InjectionTests
     private static string? Variable(JsonNode container, string name) =>
         (string?)container["env"]!.AsArray().SingleOrDefault(v => (string?)v!["name"] == name)?["value"];
 
-    private JsonObject Inject(string yaml, ServerVersion version, out InjectionResult result)
+    private JsonObject Inject(string yaml, out InjectionResult result)
     {
         var pod = Manifests.Parse(yaml);
-        result = _injector.Inject(pod, "shop", version);
+        result = _injector.Inject(pod, "shop");
         return Rfc6902.Apply(pod, result.Patch!);
     }
 }

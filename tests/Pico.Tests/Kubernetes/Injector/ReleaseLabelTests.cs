@@ -20,7 +20,7 @@ public sealed class ReleaseLabelTests
         };
         var pod = Manifests.Parse($"metadata: {{labels: {labels}, annotations: {{pico.dev/endpoints: web/80}} }}\nspec: {{containers: [{{name: web}}]}}");
 
-        var patch = injector.Inject(pod, "shop", new(1, 34)).Patch!;
+        var patch = injector.Inject(pod, "shop").Patch!;
 
         Assert.Equal("inner", (string?)Assert.Single(patch, operation => (string?)operation!["path"] == "/metadata/labels/pico.dev~1release")!["value"]);
     }

@@ -19,7 +19,7 @@ public sealed class ServerNameTests
         var pod = $"{{metadata: {{name: web, annotations: {{pico.dev/inject: \"true\", {annotation}}}}}, spec: {{containers: [{{name: app}}]}}}}";
 
         var result = new PodInjector(template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef")
-            .Inject(Manifests.Parse(pod), "shop", new(1, 34));
+            .Inject(Manifests.Parse(pod), "shop");
 
         var variables = Rfc6902.Apply(Manifests.Parse(pod), result.Patch!)["spec"]!["initContainers"]![0]!["env"]!.AsArray();
         Assert.Equal(name, (string?)variables.SingleOrDefault(variable => (string?)variable!["name"] == "PICO_SERVER_TLS_SERVER_NAME")?["value"]);

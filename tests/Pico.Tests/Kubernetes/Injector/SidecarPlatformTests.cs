@@ -138,7 +138,7 @@ public sealed class SidecarPlatformTests
     private V1Pod Inject(JsonObject pod)
     {
         var injector = new PodInjector(_template, new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
-        var patch = injector.Inject(pod, "shop", new(1, 34)).Patch;
+        var patch = injector.Inject(pod, "shop").Patch;
         return KubernetesJson.Deserialize<V1Pod>((patch is null ? pod : Rfc6902.Apply(pod, patch)).ToJsonString());
     }
 }

@@ -166,7 +166,7 @@ public sealed class ClusterNameTests : IDisposable
         Manifests.Parse($"metadata: {{annotations: {{pico.dev/endpoints: '{annotation}'}} }}\nspec: {{containers: [{{name: app}}]}}");
 
     private static InjectionResult Review(string name, JsonObject pod) =>
-        new PodInjector(new(), new([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef", new(name)).Inject(pod, "shop", new(1, 34));
+        new PodInjector(new(), new([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef", new(name)).Inject(pod, "shop");
 
     private static V1Pod Inject(string name, string annotation) =>
         KubeJson.Deserialize<V1Pod>(Rfc6902.Apply(Pod(annotation), Review(name, Pod(annotation)).Patch!).ToJsonString());

@@ -213,7 +213,7 @@ public sealed class WorkloadClusterTimingTests : IDisposable
         var options = new ControllerOptions { Namespace = "pico", Remote = { ServerLabels = ["app=pico"] } };
         var client = _api.Connect(PacedClock.Shared);
         var logger = NullLogger.Instance;
-        _view = new(client, options, new(client, options, _time, logger), new(1, 34), _time, logger);
+        _view = new(client, options, new(client, options, _time, logger), _time, logger);
         _reconciler = new(client, _view, new(client, "test", new(_services.GetRequiredService<IMeterFactory>()), _time, logger), _time);
     }
 

@@ -10,7 +10,7 @@ public sealed class GatewayTests : IDisposable
     private const string Slices = "/apis/discovery.k8s.io/v1/namespaces/shop/endpointslices/";
     private const string Deployment = "/apis/apps/v1/namespaces/shop/deployments/pico-agent-orders";
 
-    private readonly FakeApiServer _api = new() { Minor = 34 };
+    private readonly FakeApiServer _api = new();
 
     public GatewayTests()
     {

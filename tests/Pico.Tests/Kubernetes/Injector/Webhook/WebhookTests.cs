@@ -183,10 +183,9 @@ public sealed class WebhookTests : IAsyncDisposable
     {
         var bundle = CertificateMaker.Next(null, null, ["localhost"], PacedClock.Shared.GetUtcNow(), TimeSpan.FromDays(1))!;
         _certificate.Use(bundle.Certificate, bundle.Key);
-        var version = new ApiVersion(_api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance);
         var injector = new PodInjector(new AgentTemplate(), new InjectionPolicy([]), ControllerVerb.AgentOptions, static () => "0123456789abcdef");
         var metrics = new ControllerMetrics(_services.GetRequiredService<IMeterFactory>());
-        var host = new WebhookHost(_options, injector, version, _certificate, metrics, PacedClock.Shared, NullLoggerFactory.Instance);
+        var host = new WebhookHost(_options, injector, _certificate, metrics, PacedClock.Shared, NullLoggerFactory.Instance);
         await host.StartAsync(TestContext.Current.CancellationToken);
         return host;
     }

@@ -54,7 +54,7 @@ public sealed class KubeClientTests : IDisposable
         var version = client.GetVersionAsync(TestContext.Current.CancellationToken);
         Assert.Equal(TimeSpan.FromSeconds(7), await _clock.ElapseAsync(new(typeof(KubeClient), "OpenAsync")));
 
-        Assert.Equal(new(1, 20), await version);
+        Assert.Equal(new(1, 34), await version);
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class KubeClientTests : IDisposable
         _api.Intercept = static _ => Busy(seconds: 60);
         await Assert.ThrowsAsync<KubeApiException>(() => client.GetVersionAsync(TestContext.Current.CancellationToken));
         _api.Intercept = static _ => Busy(seconds: 1);
-        Assert.False(await client.EvictAsync(new("pico", "server"), "uid", new(1, 34), TestContext.Current.CancellationToken));
+        Assert.False(await client.EvictAsync(new("pico", "server"), "uid", TestContext.Current.CancellationToken));
 
         Assert.Equal(2, _api.Requests.Count);
     }
@@ -76,7 +76,7 @@ public sealed class KubeClientTests : IDisposable
         await using var proxy = await FakeApiPort.StartAsync(_api);
         using var client = Connect($"server: 'http://api.invalid', proxy-url: '{proxy.Url}'");
 
-        Assert.Equal(new ServerVersion(1, 20), await client.GetVersionAsync(TestContext.Current.CancellationToken));
+        Assert.Equal(new ServerVersion(1, 34), await client.GetVersionAsync(TestContext.Current.CancellationToken));
     }
 
     [Theory]
