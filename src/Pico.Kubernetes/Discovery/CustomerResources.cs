@@ -24,6 +24,9 @@ public sealed class CustomerResources(KubeAccess access, string home, ILoggerFac
     public EndpointClaims? Claims { get; init; }
 
     /// <inheritdoc/>
+    public bool IsNotInstalled => _informer is { NotInstalled.IsCompleted: true };
+
+    /// <inheritdoc/>
     /// <remarks>After a failure it can be called again, and goes on with the same watch.</remarks>
     public async Task RunAsync(Action<IReadOnlyCollection<Customer>> apply, CancellationToken stop)
     {

@@ -13,19 +13,12 @@ namespace Pico.Kubernetes.Discovery;
 /// Keeps the last known state while the API server is unavailable. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A server that does not trust this cluster's ServiceAccounts follows only remote endpoints. If it may not list those, it stops waiting after 30 s, and
-/// then neither protects their IDs nor opens their ports. An invalid resource with <c>access</c> closes its ID, unless an older resource or another
-/// namespace owns that.
+/// A server that does not trust this cluster's ServiceAccounts follows only remote endpoints.
+/// An invalid resource with <c>access</c> closes its ID, unless an older resource or another namespace owns that.
 /// </remarks>
 public sealed partial class EndpointClaims : IEndpointClaims
 {
     private const string Everywhere = "*";
-
-    // An API server that has just started returns 404 for custom resources until it has loaded their definitions.
-    private const int RefusalsToBelieve = 4;
-
-    // A RoleBinding can come a moment late, and an API server that has just started may refuse everybody.
-    private static readonly TimeSpan WaitForPermission = TimeSpan.FromSeconds(30);
 
     // A resource's access still applies for this long after it is deleted, or its ID changes.
     // Agents serve until the kubelet has brought them the change: two minutes at most. An old one knows no rule of its own.
@@ -36,12 +29,9 @@ public sealed partial class EndpointClaims : IEndpointClaims
     private readonly EndpointIndex _index;
     private readonly IdRecorder? _recorder;
     private readonly Informer<PicoEndpoint, PicoEndpoint>? _ofHome;
-    private readonly TaskCompletionSource _homeForbidden = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, EndpointClaim> _claims = new(StringComparer.OrdinalIgnoreCase); // written under _renewing
     private readonly Informer<PicoEndpoint, PicoEndpoint>[] _informers;
     private readonly ILogger _logger;
-    private readonly TaskCompletionSource _noResource = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private int _refusals; // in a row, of all informers
     private volatile string _lastFailure = "The API server has not responded yet.";
 
     /// <summary>Asks nothing yet.</summary>
@@ -65,23 +55,19 @@ public sealed partial class EndpointClaims : IEndpointClaims
         var store = new ObjectStore<PicoEndpoint>();
         store.Changed += (_, before, after) => Note(before, after);
         var claiming = (namespaces is [] ? [Everywhere] : namespaces ?? []).Distinct().ToDictionary(n => n, n => Watch(n, Trim));
-        var known = claiming.Values.Select(i => i.Synced);
         _informers = [.. claiming.Values];
         _ofHome = claiming.GetValueOrDefault(Everywhere) ?? claiming.GetValueOrDefault(home);
         if (_ofHome is null && home.Length > 0)
         {
             _ofHome = Watch(home, static e => e.IsRemote ? Trim(e) : null);
             _informers = [.. _informers, _ofHome];
-
-            // Without the permission the server opens no ports, and other endpoints need not suffer.
-            known = known.Append(Task.WhenAny(_ofHome.Synced, _homeForbidden.Task));
         }
 
-        Known = Task.WhenAny(Task.WhenAll(known), _noResource.Task);
+        Known = WhenKnownAsync();
 
         Informer<PicoEndpoint, PicoEndpoint> Watch(string name, Func<PicoEndpoint, PicoEndpoint?> project) => new(
             access.Client, ResourceTypes.PicoEndpoints, new ListQuery(name == Everywhere ? null : name), project, store, time, _logger,
-            failure => OnFailure(failure, isOfHome: name == Everywhere || name == home))
+            failure => _lastFailure = failure.Message)
         {
             Guard = access.Guard,
         };
@@ -107,9 +93,6 @@ public sealed partial class EndpointClaims : IEndpointClaims
 
     /// <inheritdoc/>
     public bool HasReadRemotes => _ofHome is { Synced.IsCompleted: true };
-
-    /// <inheritdoc/>
-    public bool WasDeniedRemotes => _homeForbidden.Task.IsCompleted || _noResource.Task.IsCompleted;
 
     /// <inheritdoc/>
     public EndpointClaim Find(ReadOnlySpan<char> endpointId) =>
@@ -197,21 +180,11 @@ public sealed partial class EndpointClaims : IEndpointClaims
         Changed?.Invoke(endpointId);
     }
 
-    private void OnFailure(Exception failure, bool isOfHome)
+    private async Task WhenKnownAsync()
     {
-        _lastFailure = failure.Message;
-        if (isOfHome && failure is KubeApiException { IsForbidden: true } && !WasDeniedRemotes)
-            ProcessLoop.Start("waiting for a permission", GiveUpOnHomeLaterAsync, _time, CancellationToken.None);
-        if (failure is not KubeApiException { IsNotFound: true })
-            Volatile.Write(ref _refusals, 0);
-        else if (!Array.Exists(_informers, static i => i.Synced.IsCompleted) && Interlocked.Increment(ref _refusals) >= RefusalsToBelieve * _informers.Length && _noResource.TrySetResult())
+        var listed = Task.WhenAll(_informers.Select(static informer => informer.Synced));
+        if (await Task.WhenAny(listed, Task.WhenAll(_informers.Select(static informer => informer.NotInstalled))) != listed)
             LogNoResource();
-    }
-
-    private async Task GiveUpOnHomeLaterAsync()
-    {
-        await Task.Delay(WaitForPermission, _time);
-        _homeForbidden.TrySetResult();
     }
 
     private static PicoEndpoint Trim(PicoEndpoint endpoint)

@@ -23,9 +23,6 @@ public interface IEndpointClaims
     /// <summary>True once all remote endpoints have been read, and <see cref="Changed"/> has reported them.</summary>
     bool HasReadRemotes { get; }
 
-    /// <summary>True if waiting for the remote endpoints is of no use: the permission or the resource type is missing.</summary>
-    bool WasDeniedRemotes { get; }
-
     /// <summary>The registry of the namespace that registered each ID first; null if there is none. <see cref="Known"/> does not wait for it.</summary>
     IIdRegistry? Registry { get; }
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
 using Pico.Server.Auth;
 using Pico.Server.Auth.Revocation;
+using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Upstreams;
 using Pico.Tunnel;
@@ -20,20 +21,13 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
     /// <summary>Returns the request's verified token, or null after writing a refusal to the response.</summary>
     public async ValueTask<VerifiedToken?> AuthenticateAsync(HttpContext context)
     {
-        string? authorization = context.Request.Headers.Authorization;
-        if (!gates.Upstream.Judges(authorization))
-        {
-            const string Remedy = "run 'pico token key --name agents' and set --upstream.auth.public-key-files agents.pub";
-            var origin = context.Features.GetRequiredFeature<ClientOrigin>();
-            return await gates.TryRefuseAsync(context, origin, gates.AnonymousAgents, Remedy) ? null : VerifiedToken.Anonymous;
-        }
+        if (await IdentifyAsync(context) is not { } token)
+            return null;
+        if (gates.Catalog.ExplainUnread() is not { } unread)
+            return token;
 
-        var result = await gates.Upstream.VerifyAsync(authorization, KeyWait, context.RequestAborted);
-        if (result.IsValid)
-            return result.Token;
-
-        Report(result, context.Connection.RemoteIpAddress);
-        await AuthProblems.WriteAsync(context, result);
+        // An unread resource may protect the agent's endpoints, or have suspended the agent.
+        await Problem.WriteAsync(context, StatusCodes.Status503ServiceUnavailable, "not_ready", unread);
         return null;
     }
 
@@ -72,6 +66,25 @@ internal sealed partial class AgentAuthenticator(AuthGates gates, TunnelAdmissio
         tunnel.Connection.BreaksStreamsWith = isSuspendedCustomer ? StreamError.CustomerSuspended : StreamError.AccessWithdrawn;
         var end = EndFor(withdrawal);
         tunnel.End(end.Error, end.Message);
+    }
+
+    private async ValueTask<VerifiedToken?> IdentifyAsync(HttpContext context)
+    {
+        string? authorization = context.Request.Headers.Authorization;
+        if (!gates.Upstream.Judges(authorization))
+        {
+            const string Remedy = "run 'pico token key --name agents' and set --upstream.auth.public-key-files agents.pub";
+            var origin = context.Features.GetRequiredFeature<ClientOrigin>();
+            return await gates.TryRefuseAsync(context, origin, gates.AnonymousAgents, Remedy) ? null : VerifiedToken.Anonymous;
+        }
+
+        var result = await gates.Upstream.VerifyAsync(authorization, KeyWait, context.RequestAborted);
+        if (result.IsValid)
+            return result.Token;
+
+        Report(result, context.Connection.RemoteIpAddress);
+        await AuthProblems.WriteAsync(context, result);
+        return null;
     }
 
     private void Report(TokenResult result, IPAddress? address)

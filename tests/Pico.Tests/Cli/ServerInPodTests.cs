@@ -4,6 +4,7 @@ using Pico.Cli.Settings;
 using Pico.Server.Admin.Status;
 using Pico.Server.Hosting;
 using Pico.Tests.Fixtures.Agent;
+using Pico.Server.Node;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Cli;
 using Pico.Tests.Fixtures.Kubernetes;
@@ -55,6 +56,28 @@ public sealed class ServerInPodTests : IAsyncDisposable
         _api.Intercept = static _ => null;
 
         await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "ready", Reason: null }]);
+    }
+
+    [Theory(Timeout = 180_000)]
+    [InlineData("PicoCustomers", HttpStatusCode.Forbidden)]
+    [InlineData("PicoWorkloadClusters", HttpStatusCode.ServiceUnavailable)]
+    public async Task Server_ThatHasNeverReadAKind_TakesNoAgentsAndStaysUnreadyBesideAReadyOne_UnlessTheCrdIsMissing(string kind, HttpStatusCode status)
+    {
+        _api.Intercept = request =>
+            request.RequestUri!.AbsolutePath.EndsWith(kind, StringComparison.OrdinalIgnoreCase) ? FakeApiServer.Fail(status, "not now") : null;
+        await using var cluster = await TestCluster.StartAsync(1);
+        await using var server = await LaunchAsync(cluster, o => (o.Proxy.ServicePorts, o.Upstream.Auth.Secret) = ("1024-65535", TokenMint.Secret));
+        var token = TokenMint.Create("HS256", PacedClock.Shared.GetUtcNow(), new { endpoints = (string[])["db"] });
+        var (lifecycle, cause) = (server.Get<NodeLifecycle>(), $"this server has not been able to read {kind} yet");
+
+        Assert.StartsWith($"503 {cause}", await TestCustomers.RefusalAsync(server.Server.UpstreamAddress, token), StringComparison.Ordinal);
+        await Eventually.TrueAsync(() => lifecycle.Reason.Contains(cause, StringComparison.Ordinal));
+        Assert.False(lifecycle.IsReady);
+
+        status = HttpStatusCode.NotFound;
+
+        await Eventually.TrueAsync("the server is ready", TimeSpan.FromMinutes(2), _ => Task.FromResult(lifecycle.IsReady));
+        await using var agent = await server.ServeTcpAsync("db", token);
     }
 
     [Fact(Timeout = 180_000)]

@@ -42,17 +42,16 @@ internal sealed partial class CatalogLoader(AuthGates gates, RegistrationRule re
     }
 
     [LoggerMessage(2322, LogLevel.Warning,
-        "Cannot read PicoEndpoints yet, so an agent can register an endpoint only if its token lists the exact ID. "
+        "Cannot read PicoEndpoints yet, so agents get HTTP 503. "
         + "The server needs permission to list and watch picoendpoints.pico.dev; will keep trying.")]
     private static partial void LogClaimsNotKnown(ILogger logger);
 
     [LoggerMessage(2766, LogLevel.Warning,
-        "Cannot read PicoCustomers yet, so customers' agents get HTTP 503. "
+        "Cannot read PicoCustomers yet, so agents get HTTP 503. "
         + "The server needs permission to list and watch picocustomers.pico.dev; will keep trying.")]
     private static partial void LogCustomersNotKnown(ILogger logger);
 
     [LoggerMessage(2784, LogLevel.Warning,
-        "Cannot read PicoWorkloadClusters yet, so ServiceAccount clients, and agents whose tokens are signed with an unknown key, get HTTP 503; "
-        + "will keep trying.")]
+        "Cannot read PicoWorkloadClusters yet, so agents and ServiceAccount clients get HTTP 503; will keep trying.")]
     private static partial void LogClustersNotKnown(ILogger logger);
 }

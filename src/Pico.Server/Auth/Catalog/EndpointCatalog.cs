@@ -74,6 +74,18 @@ internal sealed class EndpointCatalog : IDisposable
         ClaimSource?.Find(endpointId) ?? EndpointClaim.None,
         ClaimSource?.Registry?.NamespacesOf(endpointId));
 
+    /// <summary>Says which resources this server has never read, so that it cannot enforce their rules; null once it has read all.</summary>
+    public string? ExplainUnread()
+    {
+        if (ClaimSource is { Known.IsCompleted: false })
+            return Explain("PicoEndpoints");
+        if (_customers.MayHaveUnread)
+            return Explain("PicoCustomers");
+        return _clusters.IsKnown ? null : Explain("PicoWorkloadClusters");
+
+        static string Explain(string resources) => $"this server has not been able to read {resources} yet; its log has the cause";
+    }
+
     /// <summary>The IDs of the entries of <paramref name="customers"/>, without those that they lose to another owner.</summary>
     public IEnumerable<string> FindIdsLeftTo(IEnumerable<Customer> customers) => IdsOf(customers).Where(id => Find(id).CustomersRival is null);
 

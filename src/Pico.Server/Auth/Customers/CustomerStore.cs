@@ -72,6 +72,9 @@ internal sealed partial class CustomerStore : ICustomerDirectory, IDisposable
     /// <inheritdoc/>
     public bool AwaitsList => IsEnabled && !IsKnown;
 
+    /// <summary>True while there may be records that this server has never read.</summary>
+    public bool MayHaveUnread => AwaitsList && _source?.IsNotInstalled != true;
+
     /// <inheritdoc/>
     public IReadOnlyCollection<Customer> All => _list.All;
 

@@ -52,6 +52,14 @@ internal sealed partial class RolloutGate(
             if (RolloutRule.FindUnsupported(members) is { } unsupported)
                 return Hold(unsupported, isEarly: false);
 
+            if (auth.Catalog.ExplainUnread() is { } unread)
+            {
+                if (RolloutRule.FindHoldForUnread(members, unread) is { } unreadHold)
+                    return Hold(unreadHold, isEarly);
+                if (peers.Count > members.Count)
+                    return AwaitsProbe;
+            }
+
             var missingKeys = auth.ExplainMissingIssuerKeys();
             var obstacle = _registration?.FindRolloutObstacle() is { } cause ? $"this server cannot record endpoint IDs: {cause}" : null;
             if (!watch.HasListed)

@@ -29,6 +29,10 @@ internal static class RolloutRule
             : $"{Paused}server {old.NodeId} runs version {AgentVersions.Of(old.Software)}, which is too old. Upgrade all servers to {OldestPeer} first.";
     }
 
+    /// <summary>Returns why a server that takes no agents yet must leave them to a ready member, of whatever revision; null if there is none.</summary>
+    public static string? FindHoldForUnread(IReadOnlyList<GossipMember> members, string unread) =>
+        members.Any(static member => member.IsReady) ? $"The server takes no agents: {unread}." : null;
+
     /// <summary>Returns why the server must stay unready, or null.</summary>
     /// <param name="self">This server.</param>
     /// <param name="pods">All pods that the selector matches.</param>

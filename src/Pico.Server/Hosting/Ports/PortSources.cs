@@ -28,7 +28,7 @@ internal sealed class PortSources(EndpointPorts ports, PortsFile file, EndpointC
     private IEndpointClaims? Followed => options.Proxy.ServicePorts.Length > 0 ? catalog.ClaimSource : null;
 
     /// <summary>False while a Service could lead to a port that this node has not heard of.</summary>
-    public bool AreKnown() => !options.Proxy.HasPorts || (_isStarted && Followed is not { HasReadRemotes: false, WasDeniedRemotes: false });
+    public bool AreKnown() => !options.Proxy.HasPorts || (_isStarted && Followed is not { HasReadRemotes: false, Known.IsCompleted: false });
 
     /// <summary>Opens the ports that are known, and follows their sources. Called after the node's other ports are bound.</summary>
     public void Start()

@@ -60,14 +60,15 @@ public sealed class KubernetesJointTests : IDisposable
     }
 
     [Fact]
-    public async Task Server_ThatNeverCouldReadClaims_StartsAllTheSame_RegistersNothing_AndSaysWhatIsMissing()
+    public async Task Server_ThatNeverCouldReadClaims_StartsAllTheSame_TakesNoAgent_AndSaysWhatIsMissing()
     {
         _isForbidden = true;
         await using var port = await ServeAsync();
         await using var server = await StartAsync(port);
-        await using var shop = await TestAgent.ConnectAsync(server.Server.UpstreamAddress, token: _accounts.Token(Now, "shop"));
 
-        Assert.Contains("has not been able to read PicoEndpoints yet", await shop.RegisterAsync("orders"), StringComparison.Ordinal);
+        var refusal = await TestCustomers.RefusalAsync(server.Server.UpstreamAddress, _accounts.Token(Now, "shop"));
+
+        Assert.StartsWith("503 this server has not been able to read PicoEndpoints yet", refusal, StringComparison.Ordinal);
         Assert.Contains(_log.Messages, m => m.Message.Contains("list and watch picoendpoints", StringComparison.Ordinal));
     }
 

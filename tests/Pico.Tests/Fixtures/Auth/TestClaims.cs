@@ -25,8 +25,6 @@ internal sealed class TestClaims : IEndpointClaims
 
     public bool HasReadRemotes => true;
 
-    public bool WasDeniedRemotes => false;
-
     public IEnumerable<string> RemoteIds => _remotes.Keys;
 
     public bool IsKnown

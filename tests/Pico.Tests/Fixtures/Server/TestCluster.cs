@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Pico.Gossip;
+using Pico.Server.Auth.Catalog;
 using Pico.Server.Cluster.Links;
 using Pico.Server.Cluster.Members;
 using Pico.Server.Hosting;
@@ -47,8 +48,10 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Waits until each of <paramref name="nodes"/> is ready and can reach the others.</summary>
     public static async Task WaitUntilJoinedAsync(IReadOnlyCollection<TestServer> nodes)
     {
+        // One that has not read its resources stays unready beside the others.
+        var hasUnread = nodes.Any(node => node.Get<EndpointCatalog>().ExplainUnread() is not null);
         foreach (var node in nodes)
-            await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready") == nodes.Count);
+            await node.StatusAsync(s => s.Nodes.Count(n => n.State == "ready" || (hasUnread && n.State == "starting")) == nodes.Count);
         // A node refuses a link from one that it has not heard of yet. Until that link is dialled again, each open on it fails at once.
         await Eventually.TrueAsync(() => nodes.SelectMany(node => node.Get<PeerDirectory>().All).All(peer => IsSettled(peer.Link)));
     }

@@ -175,12 +175,14 @@ public sealed class ItemAccessTests
 
         Assert.Equal("503 this server has not loaded the PicoWorkloadClusters yet", await AskForTunnelAsync(scene));
         await scene.AssertNotPublicAsync();
-        await using var pod = await TestAgent.ConnectAsync(scene.ClientProxy.Server, token: scene.Access.AgentToken("shop"));
-        Assert.Contains("or a workload cluster", await pod.RegisterAsync(Id), StringComparison.Ordinal);
+        var token = scene.Access.AgentToken("shop");
+        Assert.StartsWith("503 ", await TestCustomers.RefusalAsync(scene.ClientProxy.Server.Server.UpstreamAddress, token), StringComparison.Ordinal);
 
         scene.AtClientsNode.IsPaused = false;
         scene.Change(ItemScene.Private);
         await scene.Access.UntilServedAsync("jobs/sync");
+        await using var pod = await TestAgent.ConnectAsync(scene.ClientProxy.Server, token: token);
+        Assert.Contains("or a workload cluster", await pod.RegisterAsync(Id), StringComparison.Ordinal);
     }
 
     [Fact(Timeout = 180_000)]

@@ -2,12 +2,13 @@ using System.Net;
 using System.Text.Json.Nodes;
 using Pico.Cli.Kubernetes;
 using Pico.Cli.Settings;
-using Pico.Kubernetes.Discovery;
 using Pico.Server.Admin;
+using Pico.Server.Auth.Catalog;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Auth;
 using Pico.Tests.Fixtures.Kubernetes;
 using Pico.Tests.Fixtures.Server;
+using Pico.Tunnel.Protocol;
 using static Pico.Tests.Fixtures.Server.PortClients;
 
 namespace Pico.Tests.Server.Hosting.Ports;
@@ -124,23 +125,21 @@ public sealed class RemotePortTests : IAsyncDisposable
     }
 
     [Fact(Timeout = 120_000)]
-    public async Task Server_WithoutThePermission_WaitsForIt_ThenServesWithoutPorts()
+    public async Task Server_WithoutThePermission_TakesNoAgents_UntilItHasReadTheRule()
     {
+        _api.Put(PathOf("pico", "web"), Manifests.Parse("spec: {endpointId: web, remote: {}, access: {token: true}}"));
         _answer = HttpStatusCode.Forbidden;
-        var time = new TestClock();
-        await using var server = await LaunchAsync(hasAccounts: false, time: time);
+        await using var server = await LaunchAsync(hasAccounts: false);
         await _log.WaitForAsync("permissions are required", TimeSpan.FromMinutes(1));
-        await using (var early = await TestAgent.ConnectAsync(server, token: Token("*")))
-            Assert.Contains("has not been able to read PicoEndpoints yet", await early.RegisterAsync("db"), StringComparison.Ordinal);
+        Assert.Matches("^503 .*not been able to read PicoEndpoints", await TestCustomers.RefusalAsync(server.Server.UpstreamAddress, Token("web")));
         Assert.NotEqual("ready", (await server.StatusAsync()).Nodes[0].State);
 
-        Assert.Equal(TimeSpan.FromSeconds(30), await time.ElapseAsync(typeof(EndpointClaims)));
-        await server.StatusAsync(s => s.Nodes[0].State == "ready");
+        _answer = HttpStatusCode.OK;
 
-        // A new tunnel: the clock has run faster than an agent answers pings.
-        await using var agent = await TestAgent.ConnectAsync(server, token: Token("*"));
-        await Eventually.TrueAsync(async () => await agent.RegisterAsync("db") is null);
-        Assert.Null((await server.PortsAsync()).ServicePorts);
+        await Eventually.TrueAsync(() => server.Get<EndpointCatalog>().ExplainUnread() is null);
+        await using var agent = await TestAgent.ConnectAsync(server, token: Token("web"));
+        Assert.Null(await agent.RegisterAsync("web", EndpointProtocol.Http));
+        Assert.True(server.Get<EndpointCatalog>().Find("web").Policy.Access.Restricts);
     }
 
     [Fact(Timeout = 120_000)]
@@ -191,7 +190,7 @@ public sealed class RemotePortTests : IAsyncDisposable
         PathOf(@namespace, id),
         $$"""{"metadata": {}, "spec": {"endpointId": "{{id}}", "protocol": "TCP", "remote": {}, "service": {"port": 5432} }, "status": {"targetPort": {{port?.ToString() ?? "null"}} } }""");
 
-    private async Task<TestServer> LaunchAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null, TimeProvider? time = null)
+    private async Task<TestServer> LaunchAsync(bool hasAccounts = true, string claimNamespaces = "", Action<AdminOptions>? admin = null)
     {
         _api.Intercept = request => request.RequestUri!.AbsolutePath == "/openid/v1/jwks" ? FakeApiServer.Json(JsonNode.Parse(_accounts.Jwks)!.AsObject())
             : _answer is not HttpStatusCode.OK and var refusal ? FakeApiServer.Fail(refusal, "not now") : null;
@@ -207,7 +206,7 @@ public sealed class RemotePortTests : IAsyncDisposable
                 Server = { Proxy = o.Proxy, Upstream = o.Upstream, Admin = o.Admin },
                 Kubernetes = { ConfigFile = _folder.Write("config", _port.KubeConfig), Namespace = "pico", ClaimNamespaces = claimNamespaces.Split(' ', StringSplitOptions.RemoveEmptyEntries) },
             };
-            _access = KubernetesJoint.Join(settings, _log, time ?? PacedClock.Shared);
+            _access = KubernetesJoint.Join(settings, _log, PacedClock.Shared);
         });
     }
 }
