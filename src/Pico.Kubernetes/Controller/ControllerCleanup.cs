@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Customers;
 using Pico.Kubernetes.Endpoints;
+using Pico.Kubernetes.Endpoints.Sidecars;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
 using Pico.Kubernetes.Settings;
@@ -15,7 +16,8 @@ namespace Pico.Kubernetes.Controller;
 /// <summary>
 /// What an uninstallation leaves to do. (1) If the controllers' Deployment is named, it is scaled to none, and waited for: a controller would make everything anew. (2) What
 /// this release has made in the namespaces of users is removed, (3) and what it has made in its own.
-/// Pico's custom resources stay, and say that they are not ready. A removal that is refused holds up no other.
+/// Pico's custom resources stay, and say that they are not ready. The access rules that running sidecars enforce stay too.
+/// A removal that is refused holds up no other.
 /// </summary>
 public sealed partial class ControllerCleanup : IDisposable
 {
@@ -86,7 +88,7 @@ public sealed partial class ControllerCleanup : IDisposable
             await TryAsync($"list deployments in {@namespace ?? "all namespaces"}", () => FindMakersAsync(managed));
             await RemoveAsync(ResourceTypes.ServiceAccounts, managed, IsOurs);
             await RemoveAsync(ResourceTypes.Deployments, managed, IsOurs);
-            await RemoveAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), IsOurs);
+            await TryAsync($"remove configmaps in {@namespace ?? "all namespaces"}", () => RemoveEndpointsAsync(@namespace));
             foreach (var name in _options.CopiedPullSecrets)
                 await RemoveAsync(ResourceTypes.Secrets, ListQuery.ForName(@namespace, name), IsOurs);
             await TryAsync("write the status of PicoEndpoints", () => MarkUnservedAsync(@namespace, [.. removed], isLast, cancellationToken), isOptional: true);
@@ -115,6 +117,18 @@ public sealed partial class ControllerCleanup : IDisposable
         async Task FindMakersAsync(ListQuery managed) => others.AddRange((await _client.ListAllAsync(ResourceTypes.Deployments, managed, cancellationToken))
             .Where(d => Release.MarkOf(d.Metadata).Length == 0).Select(d => Release.Behind(d) is { Length: > 0 } name ? new Release(name, default, [d.Metadata.NamespaceProperty], null) : null));
 
+        async Task RemoveEndpointsAsync(string? @namespace)
+        {
+            foreach (var map in await ListOwnAsync(ResourceTypes.ConfigMaps, ListQuery.ForName(@namespace, PicoNames.ConfigMap), IsOurs, cancellationToken))
+            {
+                var key = ObjectKey.Of(map.Metadata);
+                if (AgentConfigWriter.RestrictionsIn(NamespaceReconciler.ContentOf(map)) is [_, ..] restrictions)
+                    await TryAsync($"remove the endpoints from {key}", () => KeepOnlyAsync(key, restrictions, isLast, cancellationToken), isOptional: true);
+                else
+                    await DeleteAsync(ResourceTypes.ConfigMaps, map, removed, cancellationToken);
+            }
+        }
+
         // A stored object without a mark may belong to any release.
         bool IsOurs(V1ObjectMeta item)
         {
@@ -127,8 +141,16 @@ public sealed partial class ControllerCleanup : IDisposable
         }
 
         Task RemoveAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs, bool isOptional = false)
-            where T : IKubernetesObject<V1ObjectMeta> =>
-            TryAsync($"remove {type.Plural} in {query.Namespace ?? "all namespaces"}", () => DeleteAsync(type, query, isOurs, removed, cancellationToken), isOptional);
+            where T : IKubernetesObject<V1ObjectMeta>
+        {
+            return TryAsync($"remove {type.Plural} in {query.Namespace ?? "all namespaces"}", DeleteAllAsync, isOptional);
+
+            async Task DeleteAllAsync()
+            {
+                foreach (var item in await ListOwnAsync(type, query, isOurs, cancellationToken))
+                    await DeleteAsync(type, item, removed, cancellationToken);
+            }
+        }
     }
 
     /// <inheritdoc/>
@@ -191,20 +213,30 @@ public sealed partial class ControllerCleanup : IDisposable
         }
     }
 
-    private async Task DeleteAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs, List<ObjectKey> removed, CancellationToken cancellationToken)
+    // Where a name is asked for, it may be somebody else's.
+    private async Task<List<T>> ListOwnAsync<T>(ResourceType<T> type, ListQuery query, Func<V1ObjectMeta, bool> isOurs, CancellationToken cancellationToken)
+        where T : IKubernetesObject<V1ObjectMeta> =>
+        (await _client.ListAllAsync(type, query, cancellationToken))
+            .FindAll(item => item.GetLabel(PicoNames.ManagedBy) == PicoNames.Controller && isOurs(item.Metadata));
+
+    private async Task DeleteAsync<T>(ResourceType<T> type, T item, List<ObjectKey> removed, CancellationToken cancellationToken)
         where T : IKubernetesObject<V1ObjectMeta>
     {
-        foreach (var item in await _client.ListAllAsync(type, query, cancellationToken))
-        {
-            // Where a name is asked for, it may be somebody else's.
-            if (item.Metadata.Labels is not { } labels || !labels.TryGetValue(PicoNames.ManagedBy, out var by) || by != PicoNames.Controller || !isOurs(item.Metadata))
-                continue;
-            var key = ObjectKey.Of(item.Metadata);
-            if (!await _client.DeleteAsync(type, key, item.Metadata.Uid, cancellationToken))
-                continue;
-            removed.Add(key);
-            LogRemoved(type.Kind, $"{key}");
-        }
+        var key = ObjectKey.Of(item.Metadata);
+        if (!await _client.DeleteAsync(type, key, item.Metadata.Uid, cancellationToken))
+            return;
+        removed.Add(key);
+        LogRemoved(type.Kind, $"{key}");
+    }
+
+    // Annotated pods go on serving, and would do so for everybody. After the last release, the mark goes, so that one of any name takes the ConfigMap over.
+    private async Task KeepOnlyAsync(ObjectKey key, string[] restrictions, bool isLast, CancellationToken cancellationToken)
+    {
+        var patch = new JsonObject { ["data"] = new JsonObject { [PicoNames.ConfigMapKey] = AgentConfigWriter.Write([], restrictions) } };
+        if (isLast)
+            patch["metadata"] = new JsonObject { ["labels"] = new JsonObject { [PicoNames.Release] = null } };
+        await _client.MergeAsync(ResourceTypes.ConfigMaps, key, subresource: null, patch, cancellationToken);
+        LogKept(key);
     }
 
     private async Task MarkUnservedAsync(string? @namespace, HashSet<ObjectKey> removed, bool isLast, CancellationToken cancellationToken)
@@ -248,6 +280,9 @@ public sealed partial class ControllerCleanup : IDisposable
 
     [LoggerMessage(6541, LogLevel.Information, "Removed {Kind} {Key}")]
     private partial void LogRemoved(string kind, string key);
+
+    [LoggerMessage(6549, LogLevel.Information, "Kept the access rules in the ConfigMap {Key}, because running sidecars enforce them")]
+    private partial void LogKept(ObjectKey key);
 
     [LoggerMessage(6542, LogLevel.Information, "Scaled the Deployment {Deployment} to zero; its pods are gone")]
     private partial void LogStopped(string deployment);

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Pico.Agent.Endpoints;
 using Pico.AgentCommands.Endpoints;
 using Pico.Core.Endpoints;
+using Pico.Kubernetes.Controller;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Kubernetes;
 
@@ -51,6 +52,40 @@ public sealed class WorkloadAccessTests : IDisposable
         var file = (string)_api.Get(ConfigMap)!["data"]!["endpoints.yaml"]!;
 
         Assert.Equal(expected, await RegisterAsync(annotation, file));
+    }
+
+    [Theory]
+    [InlineData("pico")]
+    [InlineData("renamed")]
+    public async Task Uninstall_EndsTheResourcesEndpoints_KeepsAnAnnotatedPodsAccess_AndANewReleaseServesAgain(string successor)
+    {
+        const string Billing = "/apis/pico.dev/v1alpha1/namespaces/shop/picoendpoints/billing";
+        _api.Put(Pod, InjectedPods.Create("web", "pico.dev/endpoints: orders/8080"));
+        Apply(OfService + ", access: {token: true}");
+        _api.Put(Billing, Manifests.ForPods("billing", "web"));
+        await using (Lead("pico"))
+            await UntilServedAsync("pico");
+
+        using (var cleanup = new ControllerCleanup(
+            new() { Namespace = "pico", Release = "pico" }, "", _api.Connect(PacedClock.Shared), PacedClock.Shared, NullLogger.Instance))
+        {
+            await cleanup.RunAsync(TestContext.Current.CancellationToken);
+        }
+
+        Assert.Null(_api.Get(Deployment));
+        Assert.DoesNotContain("billing", ReadFile(), StringComparison.Ordinal);
+        Assert.Equal("token", await RegisterAsync("orders/8080", ReadFile()));
+
+        await using var leader = Lead(successor);
+        await UntilServedAsync(successor);
+        Assert.Contains("access: \"token\"", ReadFile(), StringComparison.Ordinal);
+
+        string ReadFile() => (string?)_api.Get(ConfigMap)?["data"]!["endpoints.yaml"] ?? "";
+
+        Task UntilServedAsync(string release) => _api.WaitAsync(
+            api => ReadFile().Contains("billing", StringComparison.Ordinal) && EndpointOfTemplate() is not null
+                && Array.TrueForAll(api.Objects("/picoendpoints/"), endpoint => (string?)endpoint["status"]?["release"] == release),
+            $"{release} serves both resources");
     }
 
     [Fact]
@@ -109,7 +144,7 @@ public sealed class WorkloadAccessTests : IDisposable
             api => $"{api.Get(RunningLeader.Orders)!["status"]}".Contains("Pod web still admits clients", StringComparison.Ordinal), "the status warns");
     }
 
-    private RunningLeader Lead() => new(_api, new() { HasLocalServers = false, CheckAgents = false });
+    private RunningLeader Lead(string release = "") => new(_api, new() { Release = release, HasLocalServers = false, CheckAgents = false });
 
     private void Apply(string spec, string id = "orders") => _api.Put(RunningLeader.Orders, Manifests.Parse($"spec: {{endpointId: {id}, {spec} }}"));
 
