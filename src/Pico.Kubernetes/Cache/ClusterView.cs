@@ -59,7 +59,9 @@ internal sealed class ClusterView
                     HoldChanged?.Invoke(endpointId);
             };
             var query = ListQuery.ForName(options.Namespace, recordName);
-            _recordTried = TryWatch(ResourceTypes.ConfigMaps, query, map => new IdRegistry(map, obeysUnused: true), records);
+            // A customer would take recorded IDs for good, so only a missing permission ends the wait.
+            _recordTried = TryWatch(
+                ResourceTypes.ConfigMaps, query, map => new IdRegistry(map, obeysUnused: true), records, e => e is KubeApiException { IsForbidden: true });
         }
 
         foreach (var @namespace in options.WatchNamespaces.Count > 0 ? options.WatchNamespaces : (IReadOnlyList<string?>)[null])
@@ -89,13 +91,19 @@ internal sealed class ClusterView
             Watch(ResourceTypes.Events, everything with { FieldSelector = "reason=FailedCreate" }, FailedCreate.Of, FailedCreates);
         }
 
-        Task TryWatch<T, TItem>(ResourceType<T> type, ListQuery query, Func<T, TItem?> project, ObjectStore<TItem> store)
+        Task TryWatch<T, TItem>(ResourceType<T> type, ListQuery query, Func<T, TItem?> project, ObjectStore<TItem> store, Predicate<Exception>? isFinal = null)
             where T : IKubernetesObject<V1ObjectMeta>
             where TItem : class
         {
             var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _informers.Add(new Informer<T, TItem>(client, type, query, project, store, time, logger, _ => failed.TrySetResult()));
+            _informers.Add(new Informer<T, TItem>(client, type, query, project, store, time, logger, OnFailure));
             return Task.WhenAny(_informers[^1].Synced, failed.Task);
+
+            void OnFailure(Exception e)
+            {
+                if (isFinal?.Invoke(e) != false)
+                    failed.TrySetResult();
+            }
         }
 
         void Watch<T, TItem>(ResourceType<T> type, ListQuery query, Func<T, TItem?> project, ObjectStore<TItem> store, bool isOptional = false)
@@ -166,9 +174,6 @@ internal sealed class ClusterView
 
     /// <summary>False until a namespace that was closed at the start has been read in full.</summary>
     public bool Knows(string @namespace) => _synced.GetValueOrDefault(@namespace)?.IsCompleted != false;
-
-    /// <summary>True if the objects of the namespace are watched.</summary>
-    public bool Watches(string @namespace) => _synced.ContainsKey("") || _synced.ContainsKey(@namespace);
 
     public Task RunAsync(CancellationToken stop) => Task.WhenAll(_informers.Select(i => i.RunAsync(stop)).Append(Remote.RunAsync(stop)));
 

@@ -89,9 +89,10 @@ internal sealed partial class LeaderTerm(
             var checking = options.CheckAgents ? checker.RunAsync(stop) : Task.CompletedTask;
             var draining = options.CheckAgents ? deletedPods.RunAsync(stop) : Task.CompletedTask;
             var retrying = pods?.RunAsync(stop) ?? Task.CompletedTask;
-            var pruning = new IdRegistryPruner(client, view, time, logger).RunAsync(stop);
+            var pruner = new IdRegistryPruner(client, view, time, logger);
+            var (pruning, handingOver) = (pruner.FollowNamespacesAsync(stop), pruner.FollowCustomersAsync(stop));
             var working = workers.RunAsync(options.Workers, stop);
-            await Loops.WhenAllAsync(over, working, LookAgainAsync(planner, stop), checking, draining, retrying, pruning); // 2.
+            await Loops.WhenAllAsync(over, working, LookAgainAsync(planner, stop), checking, draining, retrying, pruning, handingOver); // 2.
         }
 
         async Task<TimeSpan?> WorkAsync(WorkItem item, CancellationToken token)

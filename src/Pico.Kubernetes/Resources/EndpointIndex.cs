@@ -87,6 +87,13 @@ internal sealed class EndpointIndex(string home = "")
             return _held.Contains(endpointId) || _ofClusters.Contains(endpointId);
     }
 
+    /// <summary>True if a customer's record holds the ID.</summary>
+    public bool IsHeldByCustomer(string endpointId)
+    {
+        lock (_lock)
+            return _held.Contains(endpointId);
+    }
+
     /// <summary>The name of the PicoWorkloadCluster whose item has the ID; null if there is none.</summary>
     public string? ClusterOf(string endpointId)
     {

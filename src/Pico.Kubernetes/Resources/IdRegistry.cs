@@ -15,9 +15,13 @@ internal sealed class IdRegistry
     /// <summary>The chart's annotation while the servers accept no ServiceAccounts. The entries are then only kept for later.</summary>
     public const string UnusedAnnotation = PicoNames.Prefix + "unused";
 
+    /// <summary>The annotation that says since when namespaces with entries have been missing, as in <c>team-a=2027-01-10T08:00:00Z</c>.</summary>
+    public const string MissingAnnotation = PicoNames.Prefix + "missing-since";
+
     private const StringSplitOptions ListItems = StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
 
     private readonly Dictionary<string, IdEntry> _entries = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, DateTimeOffset> _missingSince = [];
 
     /// <summary>Reads <paramref name="map"/>.</summary>
     /// <param name="map">The ConfigMap.</param>
@@ -33,7 +37,12 @@ internal sealed class IdRegistry
         foreach (var (id, namespaces) in map.Data ?? new Dictionary<string, string>())
             _entries.TryAdd(id, new(id, namespaces.ToLowerInvariant().Split(',', ListItems)));
         if (map.GetAnnotation(MigrationAnnotation) is { } text)
-            MigratesUntil = DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var end) ? end : default;
+            MigratesUntil = ParseTime(text) ?? DateTimeOffset.MinValue;
+        foreach (var item in map.GetAnnotation(MissingAnnotation)?.Split(',', ListItems) ?? [])
+        {
+            if (item.Split('=') is [var name, var time] && ParseTime(time) is { } since)
+                _missingSince[name] = since;
+        }
     }
 
     private IdRegistry(IdRegistry blank, IdRegistry former)
@@ -61,6 +70,9 @@ internal sealed class IdRegistry
     /// <summary>The time in the <see cref="MigrationAnnotation"/>; null if there is none. A time that cannot be read has passed.</summary>
     public DateTimeOffset? MigratesUntil { get; }
 
+    /// <summary>The times in the <see cref="MissingAnnotation"/>, by namespace. One that cannot be read is left out.</summary>
+    public IReadOnlyDictionary<string, DateTimeOffset> MissingSince => _missingSince;
+
     /// <summary>All entries.</summary>
     public IReadOnlyCollection<IdEntry> Entries => _entries.Values;
 
@@ -82,6 +94,9 @@ internal sealed class IdRegistry
     /// <summary>The IDs whose entries differ from those of <paramref name="other"/>.</summary>
     public IEnumerable<string> Differences(IdRegistry? other) =>
         _entries.Keys.Union(other?._entries.Keys.AsEnumerable() ?? [], _entries.Comparer).Where(id => Find(id)?.Value != other?.Find(id)?.Value);
+
+    private static DateTimeOffset? ParseTime(string text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? time : null;
 }
 
 /// <summary>One key of the registry.</summary>

@@ -11,6 +11,9 @@ internal sealed class IdRegistryEdit
     // The namespace with most leaves a tenth free, since it may serve all of its IDs, and then none gives way.
     private const int MaxSizeForLargest = MaxSize / 10 * 9;
 
+    // An object's annotations may have 256 KiB. The day of further namespaces begins when others have left the list.
+    private const int MaxMissing = 2000;
+
     private readonly IdRegistry _registry;
     private readonly Dictionary<string, IdEntry?> _changes = new(StringComparer.OrdinalIgnoreCase);
     private readonly Dictionary<string, int> _sizes = []; // by namespace, of the entries that it has alone
@@ -71,6 +74,19 @@ internal sealed class IdRegistryEdit
             string[] others = [.. entry.Namespaces.Where(name => !namespaces.Contains(name))];
             Set(entry.Id, others.Length > 0 ? entry with { Namespaces = others } : null);
         }
+    }
+
+    /// <summary>Removes an entry.</summary>
+    public void Remove(IdEntry entry) => Set(entry.Id, null);
+
+    /// <summary>Makes <paramref name="times"/> the <see cref="IdRegistry.MissingAnnotation"/>, unless it names the same namespaces already.</summary>
+    public void SetMissingSince(IEnumerable<KeyValuePair<string, DateTimeOffset>> times)
+    {
+        var oldest = times.OrderBy(static pair => pair.Value).Take(MaxMissing).ToDictionary();
+        if (oldest.Keys.ToHashSet().SetEquals(_registry.MissingSince.Keys))
+            return;
+        var items = oldest.Select(static pair => $"{pair.Key}={pair.Value.UtcDateTime:s}Z");
+        _annotations[IdRegistry.MissingAnnotation] = oldest.Count > 0 ? string.Join(',', items) : null;
     }
 
     /// <summary>Removes the <see cref="IdRegistry.MigrationAnnotation"/> after its deadline. Until then, a server of 0.16.0 would write it again.</summary>

@@ -134,32 +134,57 @@ public sealed class RecordedIdTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Customer_TakesARecordedId_OnlyIfNoPodServedItWhenItWasFirstNamed()
+    public async Task Customer_GetsNoRecordedId_AlsoOfATeamWithoutPods_UntilItsEntryIsRemoved()
     {
-        Record("acme-web: shop, acme-db: shop");
-        Api.Put("/api/v1/namespaces/shop/pods/web", Annotated("acme-web"));
-        var entries = "[{name: web, port: 80}, {name: db}]";
-        Api.Put(Customers + "acme", Manifests.Parse($"spec: {{credentials: [{{sha256: {new string('a', 64)}}}], endpoints: {entries}}}"));
-        await using (Lead())
-            Assert.Equal("""["acme-db"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
-
-        // The team scales to zero, and a new leader sees one more entry.
-        Api.Remove("/api/v1/namespaces/shop/pods/web");
-        var customer = Api.Get(Customers + "acme")!;
-        customer["spec"]!["endpoints"]!.AsArray().Add((JsonNode)new JsonObject { ["name"] = "more" });
-        Api.Put(Customers + "acme", customer);
+        Record("acme-web: shop, acme-db: shop, acme-kept: ''");
+        Api.Put("/api/v1/namespaces/shop/pods/db", Annotated("acme-db"));
+        Api.Put(Customers + "acme", Customer("[{name: web, port: 80}, {name: db}, {name: kept}, {name: own}]"));
         await using var leader = Lead();
 
-        Assert.Equal("""["acme-db","acme-more"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
+        var status = await _scene.UntilAsync("acme", "Ready False Conflict", Customers);
+        Assert.Equal("""["acme-own"]""", status["heldIds"]!.ToJsonString());
+        Assert.Contains("This ID belongs to the namespace shop", status.ToJsonString(), StringComparison.Ordinal);
         Assert.Empty(Api.Objects(RemoteScene.Endpoints));
+
         Record("acme-db: shop");
         await _scene.UntilAsync("acme-web", "Programmed True ServiceCreated");
+    }
+
+    [Fact]
+    public async Task Customer_WhileTheRegistryCannotBeReadYet_GetsNoRecordedId()
+    {
+        var failures = 0;
+        Record("acme-web: shop");
+        Api.Put(Customers + "acme", Customer("[{name: web}]"));
+        Api.Intercept = request => request.RequestUri!.Query.Contains("pico-ids", StringComparison.Ordinal) && ++failures <= 3
+            ? FakeApiServer.Fail(HttpStatusCode.InternalServerError, "not now")
+            : null;
+
+        await using var leader = Lead();
+
+        Assert.Null((await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]);
+    }
+
+    [Fact]
+    public async Task Customer_ThatHoldsARecordedId_HasItsEntryRemoved_AndSoKeepsItThroughARestore()
+    {
+        Record("acme-db: shop, acme-web: shop");
+        var customer = Customer("[{name: web}, {name: db}]");
+        customer["status"] = Manifests.Parse("heldIds: [acme-db]");
+        Api.Put(Customers + "acme", customer);
+        await using (Lead())
+            await Api.WaitAsync(api => RegistryScene.EntriesIn(api) == "acme-web=shop", "the entry is removed");
+
+        Api.Put(Customers + "acme", Api.Export(Customers + "acme"));
+        await using var leader = Lead();
+
+        Assert.Equal("""["acme-db"]""", (await _scene.UntilAsync("acme", "Ready False Conflict", Customers))["heldIds"]!.ToJsonString());
     }
 
     [Theory]
     [InlineData(true, "kept=shop returned=back shared=shop")]
     [InlineData(false, "gone=gone kept=shop returned=back shared=gone,shop")]
-    public async Task Entry_IsRemovedADayAfterItsNamespace_WhereNamespacesMayBeListed(bool mayList, string left)
+    public async Task Entry_IsRemovedADayAfterItsNamespace_WhoeverLeads_WhereNamespacesMayBeListed(bool mayList, string left)
     {
         const string Entries = "gone: gone, kept: shop, returned: back, shared: 'gone,shop'";
         Record(Entries);
@@ -170,22 +195,32 @@ public sealed class RecordedIdTests : IAsyncLifetime
         await using var leader = new RunningLeader(Api, options);
         await leader.Releases.Synced;
         using var client = Api.Connect(PacedClock.Shared);
-        var view = new ClusterView(client, options, leader.Releases, clock, NullLogger.Instance);
-        view.Claims.NoteRecord(new((await client.GetAsync<V1ConfigMap>(ResourceTypes.ConfigMaps, "pico", "pico-ids", stop))!));
-        var pruner = new IdRegistryPruner(client, view, clock, NullLogger.Instance);
         var whole = RegistryScene.EntriesIn(Api);
 
-        await pruner.PruneAsync(stop);
-        clock.Advance(TimeSpan.FromHours(23));
+        await PruneAsNewLeaderAsync();
+        Api.Now += TimeSpan.FromHours(23);
         Api.Put("/api/v1/namespaces/back", "{}");
-        await pruner.PruneAsync(stop);
+        await PruneAsNewLeaderAsync();
         Assert.Equal(whole, RegistryScene.EntriesIn(Api));
 
         Api.Remove("/api/v1/namespaces/back");
-        clock.Advance(TimeSpan.FromHours(1));
-        await pruner.PruneAsync(stop);
+        Api.Now += TimeSpan.FromMinutes(61);
+        await PruneAsNewLeaderAsync();
         Assert.Equal(left, RegistryScene.EntriesIn(Api));
+        Assert.Equal(mayList ? ["back"] : [], (await ReadRegistryAsync()).MissingSince.Keys);
+
+        async Task<IdRegistry> ReadRegistryAsync() => new((await client.GetAsync<V1ConfigMap>(ResourceTypes.ConfigMaps, "pico", "pico-ids", stop))!);
+
+        async Task PruneAsNewLeaderAsync()
+        {
+            var view = new ClusterView(client, options, leader.Releases, clock, NullLogger.Instance);
+            view.Claims.NoteRecord(await ReadRegistryAsync());
+            await new IdRegistryPruner(client, view, clock, NullLogger.Instance).PruneAsync(stop);
+        }
     }
+
+    private static JsonObject Customer(string entries) =>
+        Manifests.Parse($"spec: {{credentials: [{{sha256: {new string('a', 64)}}}], endpoints: {entries}}}");
 
     private static JsonObject Annotated(string id)
     {
