@@ -48,6 +48,7 @@ rules:
     - configmaps
     verbs:
     - list
+    - patch
     - delete
   - apiGroups:
     - pico.dev

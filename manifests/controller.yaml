@@ -181,12 +181,6 @@ rules:
     verbs:
     - list
     - watch
-  - apiGroups:
-    - ""
-    resources:
-    - nodes
-    verbs:
-    - list
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -385,7 +379,6 @@ spec:
             - --agent.server=ws://pico-upstream.pico.svc.cluster.local:8001
             - --agent.client-audience=pico-clients.pico.pico
             - --agent.proxy-url=ws://pico-proxy.pico.svc.cluster.local:8000
-            - --agent.sidecar-mode=auto
             - --agent.token-audience=pico
             - --agent.cpu-request
             - "10m"

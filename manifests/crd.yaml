@@ -1,7 +1,7 @@
 # Rendered from charts/pico by `make manifests`.
 ---
 # The one source of the resource's schema, and of its fields in docs/configuration.md.
-# What it says is checked again by the controller (PicoEndpointRules), for clusters without CEL (before 1.25).
+# What it says is checked again by the controller (PicoEndpointRules), for resources that are older than a rule.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -588,6 +588,7 @@ spec:
                         type: string
                         maxLength: 32768
 ---
+# Written by `make manifests` from the chart's files/pico*.yaml.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -288,6 +288,7 @@ metadata:
     pico.dev/component: ids
   annotations:
     helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/ssa: merge
 ---
 apiVersion: v1
 kind: Service

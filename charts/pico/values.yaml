@@ -20,7 +20,7 @@ ipFamilyPolicy: ""
 # -- In a workload cluster: the name of its PicoWorkloadCluster. It replaces `$(CLUSTER_NAME)` at the start of an endpoint ID, so all clusters can
 # get the same manifests (docs/workload-clusters.md). Requires server.enabled=false. Quote a numeric name, or use --set-string.
 clusterName: ""
-# -- An upgrade fails if it removes a port's tokens, client certificates or TLS, a network policy or a revocation. If you intend that, pass the revision that
+# -- An upgrade fails if it removes a value that restricts access (docs/kubernetes.md#change-values). If you intend that, pass the revision that
 # the error names. It holds for that revision only. Tools that only render, such as Argo CD, skip this check.
 allowLessProtection: 0
 
@@ -169,10 +169,10 @@ server:
     maxUnavailable: 1
     # -- Alternative to maxUnavailable.
     minAvailable: null
-    # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
+    # -- IfHealthyBudget or AlwaysAllow.
     unhealthyPodEvictionPolicy: null
   # -- Spreads servers across Kubernetes nodes and zones where possible. Set [] to disable this, or provide your own constraints. The chart adds labelSelector
-  # if missing, and matchLabelKeys (Kubernetes 1.27+) to preserve the spread across rolling updates. A zone constraint disables the hostname constraint on nodes
+  # if missing, and matchLabelKeys to preserve the spread across rolling updates. A zone constraint disables the hostname constraint on nodes
   # without a zone label, so the default one is rendered as a preferred podAntiAffinity. To prevent that, set its labelSelector.
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}
@@ -322,7 +322,7 @@ controller:
     maxUnavailable: 1
     # -- Alternative to maxUnavailable.
     minAvailable: null
-    # -- IfHealthyBudget or AlwaysAllow; rendered for Kubernetes 1.27 and later.
+    # -- IfHealthyBudget or AlwaysAllow.
     unhealthyPodEvictionPolicy: null
   topologySpreadConstraints:
     - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}
@@ -358,12 +358,12 @@ injector:
   # -- How long the API server waits for the webhook.
   timeoutSeconds: 5
   # -- What happens to a pod that requests a sidecar while no controller is available. Fail: it is rejected, and its workload retries.
-  # Ignore: it starts without one, and gets an Event later. If empty, Fail on Kubernetes 1.28 and later, and Ignore before.
-  # Pods without Pico's annotations, and Pico's own, are never rejected. With helm template, pass your cluster's --kube-version.
+  # Ignore: it starts without one, and gets an Event later. If empty, Fail.
+  # Pods without Pico's annotations, and Pico's own, are never rejected.
   failurePolicy: ""
   # -- Annotations for the MutatingWebhookConfiguration only (ci/aks-values.yaml).
   annotations: {}
-  # -- `auto`: native sidecars if the API server and all kubelets run 1.29+. `native`: the same, but ignores kubelet versions. `container`: plain containers.
+  # -- `auto` or `native`. It has no effect, because agents are always injected as sidecar containers.
   sidecarMode: auto
   # -- Settings for agent sidecars and serviceRef agents. A pod's annotations override server, serverCa, config and resources (docs/sidecars.md).
   agent:

@@ -1,5 +1,5 @@
-# The schema of a customer's record. templates/crd.yaml adds what an entry and the status share with a PicoEndpoint, so install the rendered form.
-# Servers and controller check the same (CustomerRules), for clusters without CEL (before 1.25).
+# The schema of a customer's record. `make manifests` adds what an entry and the status share with a PicoEndpoint, and writes generated-crds.yaml.
+# Servers and controller check the same (CustomerRules), for resources that are older than a rule, and for files.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,5 +1,5 @@
 # The one source of the resource's schema, and of its fields in docs/configuration.md.
-# What it says is checked again by the controller (PicoEndpointRules), for clusters without CEL (before 1.25).
+# What it says is checked again by the controller (PicoEndpointRules), for resources that are older than a rule.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

@@ -1,5 +1,5 @@
-# The schema of a workload cluster. templates/crd.yaml adds the schema of its conditions, so install the rendered form.
-# The servers validate the spec again, because CEL cannot parse keys, and Kubernetes before 1.25 has no CEL.
+# The schema of a workload cluster. `make manifests` adds the schema of its conditions, and writes generated-crds.yaml.
+# The servers validate the spec again, because CEL cannot parse keys.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -59,7 +59,6 @@ spec:
             - rule: "!has(self.spec.endpoints) || self.spec.endpoints.all(e, size(self.metadata.name) + size(e.name) < 63)"
               message: an endpoint ID is CLUSTER-NAME and must be at most 63 characters; shorten the cluster's or the item's name
             # A namespace's list can be of any length, so CEL's cost limit permits only a look at its first entries. The servers check all.
-            # This must stay the last rule, which templates/crd.yaml removes before Kubernetes 1.30.
             - rule: >-
                 !has(self.spec.endpoints) || !has(self.spec.namespaces) || self.spec.endpoints.all(e, has(e.public) && e.public
                 || [e.__namespace__ in self.spec.namespaces ? e.__namespace__ : '*'].all(n, !(n in self.spec.namespaces)

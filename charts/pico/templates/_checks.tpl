@@ -24,7 +24,7 @@
 {{/* Fails if a port is published without a credential, unless the user has said who needs none. */}}
 {{- define "pico.checkPublishedPorts" -}}
 {{- $dangers := dict "proxy" "whoever reaches it could use your HTTP endpoints" "upstream" "a stranger could register any endpoint" -}}
-{{- $remedies := dict "proxy" "auth.clients (docs/ingress.md)" "upstream" "auth.serviceAccounts.enabled or auth.agents" -}}
+{{- $remedies := dict "proxy" "auth.clients" "upstream" "auth.serviceAccounts.enabled or auth.agents" -}}
 {{- range $name, $danger := $dangers -}}
 {{- $port := dict "root" $ "port" $name -}}
 {{- if and (include "pico.isPublished" $port) (not (include "pico.isPublishable" $port)) -}}
@@ -214,7 +214,7 @@
 {{- /* The servers take 1,000 issuers, and this cluster's ServiceAccounts are one of them. */ -}}
 {{- $maxIssuers := ternary 1000 999 (empty .Values.auth.serviceAccounts.enabled) -}}
 {{- if gt (len (default list .Values.auth.issuers)) $maxIssuers -}}
-{{- fail (printf "auth.issuers has %d entries, but the limit is %d: use PicoWorkloadClusters instead (docs/workload-clusters.md)" (len .Values.auth.issuers) $maxIssuers) -}}
+{{- fail (printf "auth.issuers has %d entries, but the limit is %d: use PicoWorkloadClusters instead" (len .Values.auth.issuers) $maxIssuers) -}}
 {{- end -}}
 {{- include "pico.checkPublishedPorts" . -}}
 {{- include "pico.checkPublishedHosts" . -}}

@@ -71,28 +71,10 @@ annotations:
 {{- end -}}
 {{- end -}}
 
-{{- define "pico.server.serviceAccount" -}}
-{{- if .Values.server.serviceAccount.create -}}
-{{- default (printf "%s-server" (include "pico.fullname" .)) .Values.server.serviceAccount.name -}}
-{{- else -}}
-{{- default "default" .Values.server.serviceAccount.name -}}
-{{- end -}}
-{{- end -}}
-
-{{- define "pico.controller.serviceAccount" -}}
-{{- if .Values.controller.serviceAccount.create -}}
-{{- default (printf "%s-controller" (include "pico.fullname" .)) .Values.controller.serviceAccount.name -}}
-{{- else -}}
-{{- default "default" .Values.controller.serviceAccount.name -}}
-{{- end -}}
-{{- end -}}
-
-{{- define "pico.cleanup.serviceAccount" -}}
-{{- if .Values.cleanup.serviceAccount.create -}}
-{{- default (printf "%s-cleanup" (include "pico.fullname" .)) .Values.cleanup.serviceAccount.name -}}
-{{- else -}}
-{{- default "default" .Values.cleanup.serviceAccount.name -}}
-{{- end -}}
+{{/* The name of a component's ServiceAccount: dict root, component. */}}
+{{- define "pico.serviceAccount" -}}
+{{- $account := (get .root.Values .component).serviceAccount -}}
+{{- $account.name | default (ternary (printf "%s-%s" (include "pico.fullname" .root) .component) "default" (not (empty $account.create))) -}}
 {{- end -}}
 
 {{/*
@@ -259,15 +241,15 @@ up otherwise. The release's namespace is one that whoever installs can read; it 
 {{- toYaml $strings -}}
 {{- end -}}
 
-{{/* How many pods may be missing at a time: minAvailable if it is set, else maxUnavailable. dict root, budget. */}}
+{{/* How many pods a value podDisruptionBudget lets be missing at a time: minAvailable if it is set, else maxUnavailable. */}}
 {{- define "pico.disruption" -}}
-{{- if not (kindIs "invalid" .budget.minAvailable) -}}
-minAvailable: {{ .budget.minAvailable }}
+{{- if not (kindIs "invalid" .minAvailable) -}}
+minAvailable: {{ .minAvailable }}
 {{- else -}}
-maxUnavailable: {{ .budget.maxUnavailable }}
+maxUnavailable: {{ .maxUnavailable }}
 {{- end -}}
-{{- if and .budget.unhealthyPodEvictionPolicy (semverCompare ">=1.27-0" .root.Capabilities.KubeVersion.Version) }}
-unhealthyPodEvictionPolicy: {{ .budget.unhealthyPodEvictionPolicy }}
+{{- with .unhealthyPodEvictionPolicy }}
+unhealthyPodEvictionPolicy: {{ . }}
 {{- end -}}
 {{- end -}}
 
@@ -294,7 +276,7 @@ a soft one for zones becomes an anti-affinity.
 {{- else if hasKey . "labelSelector" }}
 {{- $constraints = append $constraints . }}
 {{- else }}
-{{- $constraints = append $constraints (merge (dict "labelSelector" $own) . (ternary $ofOneRoll dict (semverCompare ">=1.27-0" $kubernetes))) }}
+{{- $constraints = append $constraints (merge (dict "labelSelector" $own) . $ofOneRoll) }}
 {{- end }}
 {{- end }}
 {{- with $constraints }}
@@ -324,43 +306,25 @@ imagePullSecrets:
 
 {{/* Role or ClusterRole plus binding in every place where the controller works: dict root, component, name, serviceAccount, rules, namespaces ([]: cluster-wide), and optionally annotations. */}}
 {{- define "pico.grant" -}}
-{{- $root := .root -}}
-{{- $grant := . -}}
-{{- if .namespaces }}
-{{- range $namespace := .namespaces }}
+{{- $kind := ternary "ClusterRole" "Role" (empty .namespaces) -}}
+{{- $name := ternary (printf "%s-%s" (include "pico.clusterName" .root) .suffix) .name (empty .namespaces) -}}
+{{- range default (list "") .namespaces }}
+{{- $metadata := dict "root" $.root "component" $.component "name" $name "namespace" . "clusterScoped" (empty .) "annotations" $.annotations }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
+kind: {{ $kind }}
 metadata:
-  {{- include "pico.metadata" (dict "root" $root "component" $grant.component "name" $grant.name "namespace" $namespace "annotations" $grant.annotations) | nindent 2 }}
+  {{- include "pico.metadata" $metadata | nindent 2 }}
 rules:
-  {{- toYaml $grant.rules | nindent 2 }}
+  {{- toYaml $.rules | nindent 2 }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
+kind: {{ $kind }}Binding
 metadata:
-  {{- include "pico.metadata" (dict "root" $root "component" $grant.component "name" $grant.name "namespace" $namespace "annotations" $grant.annotations) | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $grant.name }}}
+  {{- include "pico.metadata" $metadata | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: {{ $kind }}, name: {{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $grant.serviceAccount }}, namespace: {{ $root.Release.Namespace }}}
-{{- end }}
-{{- else }}
-{{- $name := printf "%s-%s" (include "pico.clusterName" $root) $grant.suffix }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRole
-metadata:
-  {{- include "pico.metadata" (dict "root" $root "component" $grant.component "name" $name "clusterScoped" true "annotations" $grant.annotations) | nindent 2 }}
-rules:
-  {{- toYaml $grant.rules | nindent 2 }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata:
-  {{- include "pico.metadata" (dict "root" $root "component" $grant.component "name" $name "clusterScoped" true "annotations" $grant.annotations) | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}}
-subjects:
-  - {kind: ServiceAccount, name: {{ $grant.serviceAccount }}, namespace: {{ $root.Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ $.serviceAccount }}, namespace: {{ $.root.Release.Namespace }}}
 {{- end }}
 {{- end -}}
 

@@ -29,45 +29,6 @@
 {{- end -}}
 
 {{/*
-A warning for each Secret that the servers would wait for. Nothing without a cluster.
-It is never an error, because a post-renderer, an operator or the user's next command may still create the Secret.
-*/}}
-{{- define "pico.missingSecrets" -}}
-{{- $tls := .Values.server.tls -}}
-{{- $secrets := dict "server.tls.proxySecret" $tls.proxySecret "server.tls.adminSecret" $tls.adminSecret -}}
-{{- if not $tls.upstreamIssuerRef }}{{ $_ := set $secrets "server.tls.upstreamSecret" $tls.upstreamSecret }}{{ end -}}
-{{- $_ := set $secrets "cluster.gossipKey.existingSecret" .Values.cluster.gossipKey.existingSecret -}}
-{{- range $who := list "agents" "clients" "operators" -}}
-{{- $_ := set $secrets (printf "auth.%s.keysSecret" $who) (get $.Values.auth $who).keysSecret -}}
-{{- end -}}
-{{- range $value, $name := $secrets -}}
-{{- if and $name (include "pico.hasCluster" $) (not (lookup "v1" "Secret" $.Release.Namespace $name)) }}
-{{ $value }} refers to the Secret {{ $name }}, which does not exist in the namespace {{ $.Release.Namespace }}. New servers cannot start until you create it.
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* The same for each issuer whose ConfigMap, Secret or entry is missing. Servers start without the keys of a workload cluster. */}}
-{{- define "pico.missingIssuerKeys" -}}
-{{- if and .Values.auth.issuers (include "pico.hasCluster" .) -}}
-{{- range $issuer := .Values.auth.issuers -}}
-{{- with $name := and (not $issuer.jwksUrl) (or $issuer.secret $issuer.configMap) -}}
-{{- $kind := ternary "ConfigMap" "Secret" (empty $issuer.secret) -}}
-{{- $entry := default "jwks.json" $issuer.entry -}}
-{{- $live := lookup "v1" $kind $.Release.Namespace $name -}}
-{{- $effect := ternary "New servers cannot start" "That cluster's agents cannot connect" (empty $issuer.namespaces) -}}
-{{- $hasEntry := or (hasKey (default dict $live.data) $entry) (hasKey (default dict $live.binaryData) $entry) -}}
-{{- if not $live }}
-auth.issuers: {{ $issuer.name }} refers to the {{ $kind }} {{ $name }}, which does not exist in the namespace {{ $.Release.Namespace }}. {{ $effect }} until you create it.
-{{- else if not $hasEntry }}
-auth.issuers: {{ $issuer.name }} refers to the {{ $kind }} {{ $name }}, which has no entry {{ $entry }}. {{ $effect }} until you add it.
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/*
 The servers' replicas; empty leaves the field out. A number in a revision comes back with each rollback, so the autoscaler's stays out where it can.
 But Kubernetes takes 1 when the field goes. So a tool that only renders gets the minimum, and a Deployment that has the field keeps its present number
 until a server-side apply can leave it to the autoscaler.

@@ -67,15 +67,6 @@
 {{- if or $hasConsent (include "pico.hasCredentials" .) }}true{{ end -}}
 {{- end -}}
 
-{{/*
-Whether a requireEndpoints of false is a default of 0.15.0, where it meant "unset". helm upgrade --reuse-values keeps all defaults of the installed chart.
-Those have a boolean for both ports, and lack today's defaults of allowLessProtection and injector.failurePolicy.
-*/}}
-{{- define "pico.hasFormerDefaults" -}}
-{{- $hasBoth := and (kindIs "bool" .Values.auth.agents.requireEndpoints) (kindIs "bool" .Values.auth.clients.requireEndpoints) -}}
-{{- if and $hasBoth (ne (toString .Values.allowLessProtection) "0") .Values.injector.failurePolicy }}true{{ end -}}
-{{- end -}}
-
 {{/* The value of the controller's --agent.config; empty if there is none. The kubelet would expand $(NAME), and reads $$ as $. */}}
 {{- define "pico.agentConfig" -}}
 {{- with .Values.injector.agent.config }}{{ toJson . | replace "$" "$$" }}{{ end -}}

@@ -1,4 +1,4 @@
-{{- if and .Values.crd.install (semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version) }}
+{{- if .Values.crd.install }}
 {{- $name := printf "%s-blank-access" (include "pico.clusterName" .) }}
 # The CRDs refuse a blank access, but kubectl apply removes the key before it sends the resource. Only its annotation still shows it.
 apiVersion: admissionregistration.k8s.io/v1

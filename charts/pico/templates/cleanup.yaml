@@ -6,7 +6,7 @@ its own, so that no running pod has these permissions.
 {{- $controller := .Values.controller }}
 {{- $fullname := include "pico.fullname" . }}
 {{- $name := printf "%s-cleanup" $fullname }}
-{{- $account := include "pico.cleanup.serviceAccount" . }}
+{{- $account := include "pico.serviceAccount" (dict "root" . "component" "cleanup") }}
 {{- $hook := dict "helm.sh/hook" "post-delete" "helm.sh/hook-weight" "-5" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed" }}
 {{- if .Values.cleanup.serviceAccount.create }}
 ---
@@ -20,7 +20,7 @@ automountServiceAccountToken: false
 {{- $rules := list
   (dict "apiGroups" (list "apps") "resources" (list "deployments") "verbs" (list "list" "delete"))
   (dict "apiGroups" (list "") "resources" (list "serviceaccounts") "verbs" (list "list" "delete"))
-  (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list "pico-agent-endpoints") "verbs" (list "list" "delete"))
+  (dict "apiGroups" (list "") "resources" (list "configmaps") "resourceNames" (list "pico-agent-endpoints") "verbs" (list "list" "patch" "delete"))
   (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints") "verbs" (list "list"))
   (dict "apiGroups" (list "pico.dev") "resources" (list "picoendpoints/status") "verbs" (list "patch"))
 }}

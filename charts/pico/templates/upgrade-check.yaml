@@ -1,3 +1,2 @@
 {{- /* Renders nothing. The check renders both Deployments, so it cannot stand in their files. */ -}}
-{{- include "pico.checkDefaults" . -}}
 {{- include "pico.checkProtections" . -}}

@@ -94,25 +94,18 @@ public sealed class AnonymousAccessTests
         Assert.True(test is null || rendering.Option(test.Name, "token-file") is not null);
     }
 
-    /// <summary>In the last rows, <c>--reuse-values</c> has kept the defaults of 0.15.0, which has no <c>allowLessProtection</c>.</summary>
     [Theory]
-    [InlineData("{}", "", false)]
-    [InlineData("auth: {clients: {requireEndpoints: true}}", "true", false)]
-    [InlineData("auth: {clients: {requireEndpoints: false}}", "false", false)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}}, allowLessProtection: 7}", "false", false)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: true}}, allowLessProtection: 7}", "false true", false)]
-    [InlineData("auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}", "false false", false)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}}, server: {config: {proxy: {auth: {require-endpoints: true}}}}}", "true", false)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}, injector: {failurePolicy: Ignore}, allowLessProtection: null}", "", true)]
-    [InlineData("{auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: true}}, injector: {failurePolicy: Fail}, allowLessProtection: 7}", "true", true)]
-    public async Task RequireEndpoints_IsPassedOn_UnlessItIsAFormerDefault(string values, string expected, bool warns)
+    [InlineData("{}", "")]
+    [InlineData("auth: {clients: {requireEndpoints: true}}", "true")]
+    [InlineData("auth: {clients: {requireEndpoints: false}}", "false")]
+    [InlineData("auth: {clients: {requireEndpoints: false}, agents: {requireEndpoints: false}}", "false false")]
+    [InlineData("{auth: {clients: {requireEndpoints: false}}, server: {config: {proxy: {auth: {require-endpoints: true}}}}}", "true")]
+    public async Task RequireEndpoints_IsPassedOn_UnlessTheServersOptionsSetIt(string values, string expected)
     {
         var rendering = await Helm.RenderWithAsync(values, Provider);
-        var notes = Helm.Unwrapped(await Helm.NotesAsync(values, Provider));
 
         var lines = $"{rendering.Get("ConfigMap", "pico-server").Json["data"]!["server.yaml"]}".Split('\n', StringSplitOptions.TrimEntries);
         var settings = lines.Where(line => line.StartsWith("require-endpoints", StringComparison.Ordinal)).Select(line => line.Split(' ')[1]);
         Assert.Equal(expected, string.Join(' ', settings));
-        Assert.Equal(warns, notes.Contains("set server.config.proxy.auth.require-endpoints to false", StringComparison.Ordinal));
     }
 }

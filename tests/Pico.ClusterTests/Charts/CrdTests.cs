@@ -12,15 +12,9 @@ public sealed class CrdTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public async Task Definition_HasCelRules_WhereTheApiServerKnowsThem(string kubernetes)
+    public async Task Definition_HasCelRules(string kubernetes)
     {
         var rules = Schemas(Schema(await DefinitionAsync(kubernetes)), "").SelectMany(s => s.Schema["x-kubernetes-validations"] as JsonArray ?? []).Select(r => r!).ToArray();
-
-        if (Version.Parse(kubernetes) < Version.Parse(ValueSets.FirstWithCel))
-        {
-            Assert.Empty(rules);
-            return;
-        }
 
         Assert.NotEmpty(rules);
         Assert.Null(Schema(await DefinitionAsync(kubernetes))["properties"]!["spec"]!["oneOf"]); // it would hide the rules' messages
@@ -46,19 +40,11 @@ public sealed class CrdTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public async Task Definition_IsTheSame_ButForTheRules(string kubernetes)
+    public async Task Definition_IsTheSame_ForEveryVersion(string kubernetes)
     {
         var (here, today) = (await DefinitionAsync(kubernetes), await DefinitionAsync("1.34.0"));
-        var expected = (JsonObject)today.Json.DeepClone();
-        if (Version.Parse(kubernetes) < Version.Parse(ValueSets.FirstWithCel))
-        {
-            var schema = Schema(new(expected));
-            foreach (var (_, part) in Schemas(schema, "").ToList())
-                part.Remove("x-kubernetes-validations");
-            schema["properties"]!["spec"]!["oneOf"] = Schema(here)["properties"]!["spec"]!["oneOf"]!.DeepClone();
-        }
 
-        Assert.True(JsonNode.DeepEquals(expected, here.Json));
+        Assert.True(JsonNode.DeepEquals(today.Json, here.Json));
         Assert.Equal("keep", (string?)here.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
         Assert.Equal("Prune=false", (string?)here.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
         Assert.Empty((await Helm.RenderAsync("minimal", kubernetes)).Of("CustomResourceDefinition"));
@@ -66,7 +52,7 @@ public sealed class CrdTests
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public async Task Customer_HasTheSettingsOfAPicoEndpoint_AndRulesWhereTheApiServerKnowsThem(string kubernetes)
+    public async Task Customer_HasTheSettingsOfAPicoEndpoint_AndRules(string kubernetes)
     {
         var definition = await DefinitionAsync(kubernetes, Customers);
         var entry = Schema(definition)["properties"]!["spec"]!["properties"]!["endpoints"]!["items"]!["properties"]!;
@@ -74,26 +60,28 @@ public sealed class CrdTests
 
         Assert.True(JsonNode.DeepEquals(spec["access"], entry["access"]));
         Assert.True(JsonNode.DeepEquals(spec["service"]!["properties"]!["from"], entry["from"]));
-        Assert.Equal(
-            Version.Parse(kubernetes) >= Version.Parse(ValueSets.FirstWithCel),
-            Schemas(Schema(definition), "").Any(s => s.Schema.ContainsKey("x-kubernetes-validations")));
+        Assert.Contains(Schemas(Schema(definition), ""), s => s.Schema.ContainsKey("x-kubernetes-validations"));
         Assert.Equal("keep", (string?)definition.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
         Assert.Equal("Prune=false", (string?)definition.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
     }
 
     [Theory]
     [MemberData(nameof(Versions))]
-    public async Task WorkloadCluster_SurvivesUninstallAndDeleteAll_AndHasRulesWhereTheApiServerKnowsThem(string kubernetes)
+    public async Task WorkloadCluster_SurvivesUninstallAndDeleteAll_AndHasRules(string kubernetes)
     {
         var definition = await DefinitionAsync(kubernetes, Clusters);
 
         Assert.Equal("""["pico"]""", definition.Spec["names"]!["categories"]!.ToJsonString());
         Assert.Equal("keep", (string?)definition.Json["metadata"]!["annotations"]!["helm.sh/resource-policy"]);
         Assert.Equal("Prune=false", (string?)definition.Json["metadata"]!["annotations"]!["argocd.argoproj.io/sync-options"]);
-        Assert.Equal(
-            Version.Parse(kubernetes) >= Version.Parse(ValueSets.FirstWithCel),
-            Schemas(Schema(definition), "").Any(s => s.Schema.ContainsKey("x-kubernetes-validations")));
+        Assert.Contains(Schemas(Schema(definition), ""), s => s.Schema.ContainsKey("x-kubernetes-validations"));
     }
+
+    [Theory]
+    [InlineData("1.30.0", false)]
+    [InlineData("1.34.0", true)]
+    public async Task Customer_HasSelectableFields_WhereTheApiServerKeepsThem(string kubernetes, bool hasFields) =>
+        Assert.Equal(hasFields, (await DefinitionAsync(kubernetes, Customers)).Spec["versions"]![0]!["selectableFields"] is not null);
 
     private static async Task<KubeObject> DefinitionAsync(string kubernetes, string name = "picoendpoints.pico.dev") =>
         (await Helm.RenderAsync(ValueSets.Default, kubernetes)).Get("CustomResourceDefinition", name);

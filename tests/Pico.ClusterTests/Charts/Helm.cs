@@ -82,5 +82,5 @@ internal static class Helm
 
     /// <summary>The arguments that render a set of values for a version of Kubernetes and the APIs that it serves.</summary>
     private static IEnumerable<string> Template(string values, string kubernetes) =>
-        ["template", Release, Chart, "--namespace", Namespace, "--kube-version", kubernetes, "--set", "hooks=always", "--values", ValueSets.File(values), .. ValueSets.ApiVersions(kubernetes)];
+        ["template", Release, Chart, "--namespace", Namespace, "--kube-version", kubernetes, "--set", "hooks=always", "--values", ValueSets.File(values), .. ValueSets.ApiVersions];
 }

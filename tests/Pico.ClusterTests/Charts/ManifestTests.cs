@@ -26,13 +26,16 @@ public sealed partial class ManifestTests
     }
 
     [Fact]
-    public async Task Manifests_ForKubernetesWithoutAdmissionPolicies_HaveNone()
+    public async Task GeneratedCrds_AreWhatTheirSourcesGive()
     {
+        (await Helm.RunAsync("version")).Succeeded();
         using var folder = new TempFolder();
 
-        (await Command.RunAsync(new("bash", "bash"), Path.Combine(Folder, "render"), folder.Path, "1.27.0")).Succeeded();
+        (await Command.RunAsync(new("bash", "bash"), Path.Combine(Folder, "render-crds"), folder.File("crds.yaml"))).Succeeded();
 
-        Assert.All(await File.ReadAllLinesAsync(folder.File("access-policy.yaml")), line => Assert.StartsWith("#", line, StringComparison.Ordinal));
+        Assert.True(
+            Objects(folder.File("crds.yaml")).SequenceEqual(Objects(Path.Combine(Helm.Chart, "files", "generated-crds.yaml"))),
+            "charts/pico/files/generated-crds.yaml is not in step with its sources: run `make manifests`.");
     }
 
     /// <summary>The policy is applied for a release with <c>crd.install: false</c>, and Helm adopts no object that it has not made.</summary>

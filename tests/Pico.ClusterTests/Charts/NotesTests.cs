@@ -68,24 +68,4 @@ public sealed class NotesTests
         Assert.Contains(warning, Helm.Unwrapped(await Helm.NotesAsync(values)), StringComparison.Ordinal);
         Assert.DoesNotContain(warning, Helm.Unwrapped(await Helm.NotesAsync(remedy, "--values", folder.Write("first.yaml", values))), StringComparison.Ordinal);
     }
-
-    [Theory]
-    [InlineData("eks", "networkPolicy: {enabled: true}", true)]
-    [InlineData("eks", "{networkPolicy: {enabled: true}, server: {servicePorts: ''}}", false)]
-    [InlineData("eks", "{}", false)]
-    [InlineData("aks", "networkPolicy: {enabled: true}", false)]
-    public async Task Notes_WarnOfThePortLimitOnEks_IfServicesGetPolicies(string set, string values, bool warns) =>
-        Assert.Equal(warns, (await Helm.NotesAsync(values, "--values", ValueSets.File(set))).Contains("24 ports", StringComparison.Ordinal));
-
-    [Theory]
-    [InlineData("eks", "14m", "15m", "EKS")]
-    [InlineData("aks", "29m", "30m", "AKS")]
-    [InlineData("gke-private", "59m", "1h", "GKE")]
-    public async Task Notes_WarnOfLingering_BeyondTheCloudsLimit(string set, string within, string beyond, string cloud)
-    {
-        Assert.DoesNotContain(cloud, await NotesAsync(within), StringComparison.Ordinal);
-        Assert.Contains(cloud, await NotesAsync(beyond), StringComparison.Ordinal);
-
-        Task<string> NotesAsync(string linger) => Helm.NotesAsync($"server: {{sessionGracePeriod: {linger}}}", "--values", ValueSets.File(set));
-    }
 }

@@ -5,14 +5,13 @@ public sealed class ObjectSchemaTests
 {
     private static readonly string Peers = Path.Combine(Repository.Root, "tests", "Pico.IntegrationTests");
 
-    [Theory]
-    [InlineData("1.28.0")]
-    [InlineData("1.30.0")] // the schemas lack a field of later renderings; DryRunTests gives those to an API server
-    public async Task Objects_OfEverySetOfValues_AreValid_AndHaveNoFieldNewerThan128(string kubernetes)
+    /// <summary>The schemas lack a field of the renderings for later versions. DryRunTests gives those to an API server.</summary>
+    [Fact]
+    public async Task Objects_OfEverySetOfValues_AreValid_AndHaveNoFieldNewerThan128()
     {
         var objects = new List<KubeObject>();
         foreach (var values in ValueSets.Names)
-            objects.AddRange((await Helm.RenderAsync(values, kubernetes)).Objects);
+            objects.AddRange((await Helm.RenderAsync(values, ValueSets.Kubernetes[0])).Objects);
 
         // The schemas lack the admission policy's kinds. AccidentalAccessTests has an API server enforce it.
         var faults = await ValidateAsync(objects.Where(static each => each.Kind is not ("ValidatingAdmissionPolicy" or "ValidatingAdmissionPolicyBinding")));

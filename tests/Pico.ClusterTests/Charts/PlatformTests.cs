@@ -180,17 +180,15 @@ public sealed class PlatformTests
     }
 
     [Fact]
-    public async Task Eks_RollsSlowly_ChecksReadinessAtTheAdminPort_AndIsToldOfTheReadinessGate()
+    public async Task Eks_RollsSlowly_AndChecksReadinessAtTheAdminPort()
     {
         var rendering = Rendering.Parse(
             (await Helm.TryAsync("ingress: {upstream: {enabled: true, hosts: [a.example.com]}}", "--values", ValueSets.File("eks"))).Succeeded().Text);
-        var notes = Helm.Unwrapped(await Helm.NotesAsync("{}", "--values", ValueSets.File("eks")));
 
         Assert.Equal(60, (int?)rendering.Get("Deployment", "pico-server").Spec["minReadySeconds"]);
         Assert.All(
             [rendering.Get("Service", "pico-proxy"), rendering.Get("Ingress", "pico-upstream")],
             o => Assert.Matches("healthcheck-path\":\"/ready\".*healthcheck-port\":\"8003\"", o.Json["metadata"]!["annotations"]!.ToJsonString()));
-        Assert.Contains("namespace pico the label elbv2.k8s.aws/pod-readiness-gate-inject=enabled", notes, StringComparison.Ordinal);
     }
 
     /// <summary>The scheduler leaves a node out of all soft spreading if it lacks one of the constraints' labels.</summary>

@@ -55,7 +55,7 @@ public sealed class RouteTests
         var rendering = await Helm.RenderAsync(ValueSets.Everything, kubernetes);
         var autoscaler = Assert.Single(rendering.Of("HorizontalPodAutoscaler"));
 
-        Assert.Equal(kubernetes == "1.20.2" ? "autoscaling/v2beta2" : "autoscaling/v2", autoscaler.ApiVersion);
+        Assert.Equal("autoscaling/v2", autoscaler.ApiVersion);
         Assert.Equal(("apps/v1", "Deployment", "pico-server"), ((string?)autoscaler.Spec["scaleTargetRef"]!["apiVersion"], (string?)autoscaler.Spec["scaleTargetRef"]!["kind"], (string?)autoscaler.Spec["scaleTargetRef"]!["name"]));
         Assert.Equal(["cpu", "memory"], autoscaler.Spec["metrics"]!.AsArray().Select(m => (string?)m!["resource"]!["name"]));
         Assert.Equal(300, (int?)autoscaler.Spec["behavior"]!["scaleDown"]!["stabilizationWindowSeconds"]);

@@ -27,6 +27,7 @@ public sealed class SchemaTests
     [InlineData("server: {gracePeriod: 1 minute}", "server.gracePeriod")]
     [InlineData("injector: {agent: {serverCa: my-ca}}", "injector.agent.serverCa")]
     [InlineData("injector: {certificate: {source: cert_manager}}", "injector.certificate.source")]
+    [InlineData("injector: {sidecarMode: container}", "injector.sidecarMode")]
     [InlineData("injector: {failurePolicy: fail}", "injector.failurePolicy")]
     [InlineData("server: {tls: {upstreamIssuerRef: {name: mine, knid: Issuer}}}", "knid")]
     [InlineData("images: {server: {digest: sha256:12}}", "images.server.digest")]

@@ -51,22 +51,21 @@ public sealed class SelectorTests
         var rendering = await Helm.RenderAsync(values, kubernetes);
         Assert.All(rendering.Of("PodDisruptionBudget"), budget =>
         {
-            Assert.Equal(kubernetes == "1.20.2" ? "policy/v1beta1" : "policy/v1", budget.ApiVersion);
+            Assert.Equal("policy/v1", budget.ApiVersion);
             Assert.Equal(budget.Name, Assert.Single(Selected(rendering, Labels(budget.Spec["selector"]))).Owner.Name);
         });
     }
 
     [Theory]
     [MemberData(nameof(All))]
-    public async Task SpreadConstraints_CountTheirOwnPods_WhereThatIsKnownThoseOfOneRollOnly(string values, string kubernetes)
+    public async Task SpreadConstraints_CountTheirOwnPods_OfOneRollOnly(string values, string kubernetes)
     {
-        var knowsKeys = Version.Parse(kubernetes) >= new Version(1, 27);
         foreach (var pod in (await Helm.RenderAsync(values, kubernetes)).Pods())
         {
             Assert.All(pod.Spec["topologySpreadConstraints"] as JsonArray ?? [], c =>
             {
                 Assert.True(KubeObject.Selects(Labels(c!["labelSelector"]), pod.Labels), $"{pod} is spread over others");
-                Assert.Equal(knowsKeys ? ["pod-template-hash"] : [], (c["matchLabelKeys"] as JsonArray ?? []).Select(k => k!.GetValue<string>()));
+                Assert.Equal(["pod-template-hash"], (c["matchLabelKeys"] as JsonArray ?? []).Select(k => k!.GetValue<string>()));
             });
         }
     }

@@ -3,22 +3,22 @@ namespace Pico.ClusterTests.Charts;
 /// <summary>The chart's guards against mistakes, as far as they show without a cluster.</summary>
 public sealed class UpgradeCheckTests
 {
-    /// <summary><c>--reuse-values</c> keeps the defaults of 0.15.0, which has no <c>allowLessProtection</c>.</summary>
-    [Theory]
-    [InlineData("{injector: {failurePolicy: Ignore}, allowLessProtection: null}", true)]
-    [InlineData("{injector: {failurePolicy: Ignore}, server: {resources: {limits: {memory: 1Gi}}}}", false)]
-    public async Task Upgrade_WithFormerDefaults_IsRefused_ButNotIfTheUserHasChosenThem(string values, bool isRefused)
-    {
-        var result = await Helm.TryAsync(values, "--is-upgrade");
+    [Fact]
+    public async Task Chart_ForKubernetesBefore130_IsRefused() =>
+        Assert.Contains("requires kubeVersion: >=1.30.0-0", (await Helm.TryAsync("{}", "--kube-version", "1.29.9")).Error, StringComparison.Ordinal);
 
-        Assert.Equal((isRefused, isRefused), (result.ExitCode != 0, result.Error.Contains("--reset-then-reuse-values", StringComparison.Ordinal)));
+    [Fact]
+    public async Task Registry_TellsFluxToKeepTheEntriesThatKubectlHasWritten()
+    {
+        var registry = (await Helm.RenderAsync(ValueSets.Default, ValueSets.Kubernetes[^1])).Get("ConfigMap", "pico-ids");
+
+        Assert.Equal("merge", (string?)registry.Json["metadata"]!["annotations"]!["kustomize.toolkit.fluxcd.io/ssa"]);
     }
 
     [Theory]
     [InlineData("{}", "1.30.0", true)]
-    [InlineData("{}", "1.29.0", false)]
     [InlineData("crd: {install: false}", "1.34.0", false)]
-    public async Task PolicyAgainstBlankAccess_ComesWithTheCrds_WhereKubernetesHasPolicies(string values, string kubernetes, bool isRendered)
+    public async Task PolicyAgainstBlankAccess_ComesWithTheCrds(string values, string kubernetes, bool isRendered)
     {
         var rendering = Rendering.Parse((await Helm.TryAsync(values, "--kube-version", kubernetes)).Succeeded().Text);
 

@@ -8,11 +8,8 @@ internal static class ValueSets
     public const string Namespaced = "namespaced";
     public const string Workload = "workload";
 
-    /// <summary>This and the versions after it have CEL in CRDs.</summary>
-    public const string FirstWithCel = "1.25.0";
-
-    /// <summary>The oldest that the chart is for, and three of today's.</summary>
-    public static readonly string[] Kubernetes = ["1.20.2", FirstWithCel, "1.28.0", "1.34.0"];
+    /// <summary>The oldest that the chart is for, and today's.</summary>
+    public static readonly string[] Kubernetes = ["1.30.0", "1.34.0"];
 
     /// <summary>The sets for single platforms.</summary>
     public static readonly string[] Platforms = ["aks", "eks", "gke-autopilot", "gke-private", "k3s", "kind", "openshift", "rancher"];
@@ -28,13 +25,8 @@ internal static class ValueSets
     /// <summary>The same, without the set that has no servers.</summary>
     public static IEnumerable<TheoryDataRow<string, string>> WithServers => All.Where(row => row.Data.Item1 != Workload);
 
-    public static string File(string name) => Path.Combine(Helm.Chart, "ci", name + "-values.yaml");
+    /// <summary>What an API server has beside what Helm knows: the operators that the values ask for.</summary>
+    public static string[] ApiVersions { get; } = ["--api-versions", "monitoring.coreos.com/v1,cert-manager.io/v1,gateway.networking.k8s.io/v1"];
 
-    /// <summary>What such an API server has beside what Helm knows: the operators that the values ask for.</summary>
-    public static IEnumerable<string> ApiVersions(string kubernetes)
-    {
-        string[] operators = ["monitoring.coreos.com/v1", "cert-manager.io/v1"];
-        string[] today = string.CompareOrdinal(kubernetes, FirstWithCel) >= 0 ? ["gateway.networking.k8s.io/v1"] : [];
-        return [.. operators.Concat(today).SelectMany(v => (string[])["--api-versions", v])];
-    }
+    public static string File(string name) => Path.Combine(Helm.Chart, "ci", name + "-values.yaml");
 }

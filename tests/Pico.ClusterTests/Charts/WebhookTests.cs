@@ -12,7 +12,7 @@ public sealed class WebhookTests
         var rendering = await Helm.RenderAsync(values, kubernetes);
         foreach (var webhook in rendering.Of("MutatingWebhookConfiguration").SelectMany(c => c.Json["webhooks"]!.AsArray()).Select(w => w!))
         {
-            Assert.Equal(webhook["matchConditions"] is null ? "Ignore" : "Fail", (string?)webhook["failurePolicy"]);
+            Assert.Equal("Fail", (string?)webhook["failurePolicy"]);
             Assert.Equal("IfNeeded", (string?)webhook["reinvocationPolicy"]);
             Assert.InRange((int)webhook["timeoutSeconds"]!, 1, 10);
             var service = webhook["clientConfig"]!["service"]!;
@@ -23,22 +23,8 @@ public sealed class WebhookTests
             Assert.Equal("pico.dev/component", (string?)webhook["objectSelector"]!["matchExpressions"]![0]!["key"]);
             Assert.Contains("kube-system", webhook["namespaceSelector"]!["matchExpressions"]![0]!["values"]!.AsArray().Select(v => (string?)v));
             Assert.All(rendering.Pods(), p => Assert.Contains("pico.dev/component", p.Labels.Keys));
-            // Where the API server can (since 1.28; before that it would refuse or drop it), it sends only pods that ask.
-            Assert.Equal(Version.Parse(kubernetes) >= new Version(1, 28), webhook["matchConditions"] is not null);
+            Assert.NotNull(webhook["matchConditions"]);
         }
-    }
-
-    [Fact]
-    public async Task Webhook_FailsClosed_OnlyWhereTheApiServerCanTellWhichPodsAsk()
-    {
-        const string Values = "injector: {failurePolicy: Fail}";
-
-        var old = await Helm.TryAsync(Values, "--kube-version", "1.27.9");
-        var able = Rendering.Parse((await Helm.TryAsync(Values, "--kube-version", "1.28.0")).Succeeded().Text);
-
-        Assert.NotEqual(0, old.ExitCode);
-        Assert.Contains("would then reject all pods", old.Error, StringComparison.Ordinal);
-        Assert.Equal("Fail", (string?)Assert.Single(able.Of("MutatingWebhookConfiguration")).Json["webhooks"]![0]!["failurePolicy"]);
     }
 
     [Fact]

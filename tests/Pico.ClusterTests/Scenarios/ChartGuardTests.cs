@@ -42,38 +42,6 @@ public sealed class ChartGuardTests(PicoRelease pico)
     }
 
     [Fact]
-    public async Task SecretOfKeys_ThatIsMissing_IsNamedInTheNotes_AndStopsNoInstallOrUpgrade()
-    {
-        const string Named = "auth.clients.keysSecret refers to the Secret pico-clients";
-        string[] values = [.. NoPods, "auth.clients.keysSecret=pico-clients", "auth.clients.publicKeyEntries={clients.pub}"];
-        await using var scene = await pico.CreateNamespaceAsync();
-        await using var release = new SmallRelease(scene);
-
-        Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
-        Assert.Contains(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
-        await scene.Kubectl.RunAsync("create", "secret", "generic", "pico-clients", "--namespace", scene.Name, "--from-literal=clients.pub=key");
-        Assert.DoesNotContain(Named, Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(values))), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task KeysOfIssuers_ThatAreMissing_AreNamedInTheNotes_WithTheirEffect()
-    {
-        const string Issuers = """
-            auth.issuers=[{"name": "fine", "configMap": "keys", "entry": "stdin"}, {"name": "pipeline", "secret": "keys"},
-              {"name": "edge", "configMap": "keys", "namespaces": {"shop": ["a"]}}]
-            """;
-        await using var scene = await pico.CreateNamespaceAsync();
-        await using var release = new SmallRelease(scene);
-        await scene.Kubectl.RunAsync("create", "configmap", "keys", "--namespace", scene.Name, "--from-literal=stdin={}");
-
-        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync([], "--set-json", Issuers, "--dry-run=server")));
-
-        Assert.Matches(@"pipeline refers to the Secret keys, which does not exist in the namespace \S+ New servers cannot start", notes);
-        Assert.Contains("edge refers to the ConfigMap keys, which has no entry jwks.json. That cluster's agents", notes, StringComparison.Ordinal);
-        Assert.DoesNotContain("fine refers", notes, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task Upgrade_ThatReusesOlderValues_KeepsTheServers_AndWarnsWhenAgentsMove()
     {
         await using var scene = await pico.CreateNamespaceAsync();

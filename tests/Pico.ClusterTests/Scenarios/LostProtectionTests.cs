@@ -61,12 +61,6 @@ public sealed class LostProtectionTests(PicoRelease pico)
 
         Assert.Equal("", await FindLossAsync(release, "--reuse-values"));
         Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
-
-        // These were the defaults of 0.15.0. The last value hides the sign by which the chart refuses them.
-        string[] former = ["auth.agents.requireEndpoints=false", "auth.clients.requireEndpoints=false", "injector.failurePolicy=Ignore", "allowLessProtection=3"];
-        var notes = Helm.Unwrapped(Helm.NotesIn(await release.UpgradeAsync(former, "--reuse-values")));
-        Assert.Contains("looks like a reused default", notes, StringComparison.Ordinal);
-        Assert.DoesNotContain("require-endpoints", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
     }
 
     [Theory]

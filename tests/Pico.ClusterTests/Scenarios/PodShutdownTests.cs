@@ -33,20 +33,11 @@ public sealed class PodShutdownTests(PicoRelease pico)
         process.on("SIGTERM", () => setTimeout(process.exit, 60000));'
         """;
 
-    [Theory]
-    [InlineData("native")]
-    [InlineData("container")]
-    public async Task DeletedPod_FinishesItsResponse_SendsItsCloseFrame_AndEndsWithItsApplication(string mode)
+    [Fact]
+    public async Task DeletedPod_FinishesItsResponse_SendsItsCloseFrame_AndEndsWithItsApplication()
     {
         await using var scene = await pico.CreateNamespaceAsync();
-        await using var release = mode == "native" ? null : new SmallRelease(scene);
-        if (release is not null)
-        {
-            await scene.Kubectl.RunAsync("label", "namespace", scene.Name, $"pico.dev/release={release.ClusterName}");
-            (await release.UpgradeAsync([$"injector.sidecarMode={mode}"], "--wait")).Succeeded();
-        }
-
-        var proxy = $"pico-proxy.{(release is null ? PicoRelease.Namespace : scene.Name)}:8000";
+        var proxy = $"pico-proxy.{PicoRelease.Namespace}:8000";
         var client = new ClientPod(scene);
         // An endpoint's only agent treats WebSockets differently while no request is running, so each gets its own pod.
         await Task.WhenAll(client.StartAsync(), CreatePodAsync(scene, "download"), CreatePodAsync(scene, "socket"), CreatePodAsync(scene, "slow", Download));

@@ -31,8 +31,7 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
 
             // Another cluster's keys are lost, which must stop no server.
             await kubectl.RunAsync("delete", "configmap/west-keys", "--namespace", Home);
-            var notes = await UpgradeAsync("--set", string.Join(',', Images.ChartValues));
-            Assert.Contains("west refers to the ConfigMap west-keys, which does not exist", notes, StringComparison.Ordinal);
+            await UpgradeAsync("--set", string.Join(',', Images.ChartValues));
             await pico.UntilLedAsync();
 
             await kubectl.ApplyAsync(Home, _key.Resource("edge"));
@@ -73,12 +72,11 @@ public sealed class IssuerMigrationTests(PicoRelease pico)
             "agent", "--server", $"ws://pico-upstream.{Home}.svc:8001", "--token", _key.MintToken(), "--endpoints", "edge-web/web:8080");
     }
 
-    private async Task<string> UpgradeAsync(params string[] options)
+    private async Task UpgradeAsync(params string[] options)
     {
         string[] upgrade = ["upgrade", PicoRelease.Name, Helm.Chart, "--namespace", Home, "--reset-then-reuse-values", "--wait"];
-        var notes = Helm.NotesIn(await pico.HelmAsync([.. upgrade, .. options]));
+        (await pico.HelmAsync([.. upgrade, .. options])).Succeeded();
         await pico.UntilServersAsync(Servers);
-        return Helm.Unwrapped(notes);
     }
 
     private Task<JsonNode> UntilAsync(string wish, Func<JsonNode, bool> condition) => pico.Kubectl.UntilAsync(wish, Home, "pwc/edge", Patience, condition);

@@ -35,7 +35,7 @@ spec:
         {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
     spec:
-      serviceAccountName: {{ include "pico.controller.serviceAccount" . }}
+      serviceAccountName: {{ include "pico.serviceAccount" (dict "root" . "component" "controller") }}
       automountServiceAccountToken: true
       enableServiceLinks: false
       {{- if $controller.hostNetwork }}
@@ -144,7 +144,6 @@ spec:
             {{- with .Values.images.agentPullSecrets }}
             - --agent.image-pull-secrets={{ join "," . }}
             {{- end }}
-            - --agent.sidecar-mode={{ default "auto" .Values.injector.sidecarMode }}
             {{- /* The default is left out, so that PICO_AGENT_RUN_AS_USER in extraEnv still counts. */}}
             {{- $user := (include "pico.containerSecurityContext" . | fromYaml).runAsUser | int64 }}
             {{- if ne $user 1654 }}

@@ -1,7 +1,7 @@
 {{- if .Values.controller.enabled }}
 {{- $controller := .Values.controller }}
 {{- $name := printf "%s-controller" (include "pico.fullname" .) }}
-{{- $account := include "pico.controller.serviceAccount" . }}
+{{- $account := include "pico.serviceAccount" (dict "root" . "component" "controller") }}
 {{- if $controller.serviceAccount.create }}
 ---
 apiVersion: v1
@@ -81,9 +81,6 @@ subjects:
   (dict "apiGroups" (list "admissionregistration.k8s.io") "resources" (list "mutatingwebhookconfigurations") "verbs" (list "list" "watch"))
   (dict "apiGroups" (list "rbac.authorization.k8s.io") "resources" (list "clusterroles") "verbs" (list "list" "watch"))
 }}
-{{- if and .Values.injector.enabled (eq (default "auto" .Values.injector.sidecarMode) "auto") }}
-{{- $view = append $view (dict "apiGroups" (list "") "resources" (list "nodes") "verbs" (list "list")) }}
-{{- end }}
 {{- include "pico.grant" (dict "root" . "component" "controller" "suffix" "cluster-view" "serviceAccount" $account "namespaces" list "rules" $view) }}
 {{- end }}
 {{- if $makesCertificate }}

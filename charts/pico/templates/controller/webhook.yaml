@@ -18,11 +18,6 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   {{- $annotations := deepCopy (default dict .Values.injector.annotations) }}
-  {{- /* Namespaces have their name as a label from 1.21 on. Before, the webhook is called for all and ignores those that are not watched. */}}
-  {{- $selectsByName := semverCompare ">=1.21-0" .Capabilities.KubeVersion.Version }}
-  {{- if and .Values.controller.watchNamespaces (not $selectsByName) }}
-  {{- $_ := set $annotations "pico.dev/watch-namespaces" (join "," .Values.controller.watchNamespaces) }}
-  {{- end }}
   {{- if ne $certificate.source "self" }}
   {{- $_ := set $annotations "pico.dev/certificate-source" $certificate.source }}
   {{- end }}
@@ -40,16 +35,15 @@ webhooks:
       service: {name: {{ $service }}, namespace: {{ .Release.Namespace }}, path: /inject, port: 443}
     rules:
       - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE], scope: Namespaced}
-    {{- $matchesAnnotations := semverCompare ">=1.28-0" .Capabilities.KubeVersion.Version }}
     # With Fail, a rollout waits for the controller. With Ignore, it replaces working pods with pods that have no sidecar.
-    failurePolicy: {{ default (ternary "Fail" "Ignore" $matchesAnnotations) .Values.injector.failurePolicy }}
+    failurePolicy: {{ default "Fail" .Values.injector.failurePolicy }}
     sideEffects: None
     reinvocationPolicy: IfNeeded
     timeoutSeconds: {{ .Values.injector.timeoutSeconds }}
     namespaceSelector:
       {{- $selector := deepCopy .Values.injector.namespaceSelector }}
       {{- $expressions := list (dict "key" "kubernetes.io/metadata.name" "operator" "NotIn" "values" (list "kube-system" "kube-node-lease")) }}
-      {{- with and $selectsByName .Values.controller.watchNamespaces }}
+      {{- with .Values.controller.watchNamespaces }}
       {{- $expressions = append $expressions (dict "key" "kubernetes.io/metadata.name" "operator" "In" "values" .) }}
       {{- end }}
       {{- $_ := set $selector "matchExpressions" (concat $expressions (default list $selector.matchExpressions)) }}
@@ -58,7 +52,6 @@ webhooks:
     objectSelector:
       matchExpressions:
         - {key: pico.dev/component, operator: DoesNotExist}
-    {{- if $matchesAnnotations }}
     # Only pods that ask for a sidecar, if only by a misspelt annotation, are sent at all, so no other pod ever waits for the controller.
     # The annotation pico.dev/inject counts before the label.
     matchConditions:
@@ -68,9 +61,6 @@ webhooks:
           || (has(object.metadata.annotations) && 'pico.dev/inject' in object.metadata.annotations ? object.metadata.annotations['pico.dev/inject'] != 'false'
           : has(object.metadata.labels) && 'pico.dev/inject' in object.metadata.labels ? object.metadata.labels['pico.dev/inject'] != 'false'
           : has(object.metadata.annotations) && object.metadata.annotations.exists(key, key.startsWith('pico.dev/')))
-    {{- else if eq (toString .Values.injector.failurePolicy) "Fail" }}
-    {{- fail "injector.failurePolicy is Fail, but Kubernetes before 1.28 would then reject all pods while the controller is unavailable: set the policy to Ignore" }}
-    {{- end }}
 {{- if eq $certificate.source "cert-manager" }}
 {{- $authority := printf "%s-ca" $service }}
 {{- if not $certificate.issuerRef }}

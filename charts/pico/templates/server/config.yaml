@@ -3,9 +3,9 @@
 {{- $auth := dict }}
 {{- $directory := printf "/etc/pico/auth/%s" .name }}
 {{- range $key, $value := pick .auth "issuer" "audience" }}{{- with $value }}{{- $_ := set $auth $key . }}{{- end }}{{- end }}
-{{- /* False lets more tokens in, so it counts only if the user has chosen it, and never overrides server.config. */}}
+{{- /* False lets more tokens in, so it never overrides server.config. */}}
 {{- $isConfigured := hasKey (include "pico.server.variables" .root | fromJson) (printf "PICO_%s_AUTH_REQUIRE_ENDPOINTS" (upper .port)) }}
-{{- $isWaived := and (eq (toString .auth.requireEndpoints) "false") (not (or $isConfigured (include "pico.hasFormerDefaults" .root))) }}
+{{- $isWaived := and (eq (toString .auth.requireEndpoints) "false") (not $isConfigured) }}
 {{- if or .auth.requireEndpoints $isWaived }}{{- $_ := set $auth "require-endpoints" .auth.requireEndpoints }}{{- end }}
 {{- if .auth.keysSecret }}
 {{- range $option, $entries := dict "secret-files" .auth.secretEntries "public-key-files" .auth.publicKeyEntries }}

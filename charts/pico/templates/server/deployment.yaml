@@ -6,8 +6,6 @@
 {{- $tlsSecrets := dict "proxy" $server.tls.proxySecret "upstream" (include "pico.upstreamSecret" .) "admin" $server.tls.adminSecret }}
 {{- $replicas := include "pico.server.replicas" . }}
 {{- $linger := include "pico.server.lingerSeconds" . }}
-{{- /* A server that fails a probe must be started again, and not linger. */}}
-{{- $probesHaveGrace := and $linger (semverCompare ">=1.25-0" .Capabilities.KubeVersion.Version) }}
 {{- $annotations := include "pico.protectionRecord" (dict "root" . "values" $server) | fromJson }}
 {{- if not $replicas }}{{ $_ := set $annotations "pico.dev/autoscaled" "true" }}{{ end }}
 apiVersion: apps/v1
@@ -55,7 +53,7 @@ spec:
         {{- include "pico.strings" . | nindent 8 }}
         {{- end }}
     spec:
-      serviceAccountName: {{ include "pico.server.serviceAccount" . }}
+      serviceAccountName: {{ include "pico.serviceAccount" (dict "root" . "component" "server") }}
       automountServiceAccountToken: {{ ternary "true" "false" (eq (include "pico.server.usesApi" .) "true") }}
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ include "pico.server.stopSeconds" . }}
@@ -80,7 +78,7 @@ spec:
             {{- end }}
             {{- /* Where operators need no credential, this also closes the status to other namespaces. */}}
             {{- if or (include "pico.servicePorts" .) (not (include "pico.hasCredentials" (dict "root" . "port" "admin"))) }}
-            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" .Release.Namespace (include "pico.controller.serviceAccount" .) | quote }}}
+            - {name: PICO_ADMIN_CONTROLLER_ACCOUNT, value: {{ printf "%s/%s" .Release.Namespace (include "pico.serviceAccount" (dict "root" . "component" "controller")) | quote }}}
             {{- end }}
             {{- with include "pico.clientAudience" . }}
             - {name: PICO_PROXY_CLIENT_AUDIENCE, value: {{ quote . }}}
@@ -98,7 +96,7 @@ spec:
             {{- if dig "upstream" "proxyProtocol" false $server }}
             - {name: PICO_UPSTREAM_PROXY_PROTOCOL, value: "true"}
             {{- end }}
-            {{- /* Pods can have public addresses. A server of 0.15.0 ignores these variables, but would refuse the option in its file. */}}
+            {{- /* Pods can have public addresses. */}}
             {{- $given := include "pico.server.variables" . | fromJson }}
             {{- range $port := list "proxy" "upstream" "admin" }}
             {{- $variable := printf "PICO_%s_ALLOW_UNAUTHENTICATED_FROM" (upper $port) }}
@@ -116,12 +114,13 @@ spec:
             - {name: gossip-udp, containerPort: {{ $server.ports.gossip }}, protocol: UDP}
             - {name: admin, containerPort: {{ $server.ports.admin }}}
           {{- $scheme := ternary "HTTPS" "HTTP" (ne $server.tls.adminSecret "") }}
+          {{- /* A server that fails a probe must be started again, and not linger. */}}
           startupProbe:
             httpGet: {path: /health, port: admin, scheme: {{ $scheme }}}
             periodSeconds: 1
             timeoutSeconds: 5
             failureThreshold: 60
-            {{- if $probesHaveGrace }}
+            {{- if $linger }}
             terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
             {{- end }}
           livenessProbe:
@@ -129,7 +128,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            {{- if $probesHaveGrace }}
+            {{- if $linger }}
             terminationGracePeriodSeconds: {{ $server.terminationGracePeriodSeconds }}
             {{- end }}
           readinessProbe:

@@ -3,12 +3,12 @@
 {{- with .Values.server.podDisruptionBudget }}
 {{- if .enabled }}
 ---
-apiVersion: {{ ternary "policy/v1" "policy/v1beta1" (semverCompare ">=1.21-0" $.Capabilities.KubeVersion.Version) }}
+apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   {{- include "pico.metadata" (dict "root" $ "component" "server" "name" $name) | nindent 2 }}
 spec:
-  {{- include "pico.disruption" (dict "root" $ "budget" .) | nindent 2 }}
+  {{- include "pico.disruption" . | nindent 2 }}
   selector:
     matchLabels:
       {{- include "pico.selectorLabels" (dict "root" $ "component" "server") | nindent 6 }}
@@ -17,7 +17,7 @@ spec:
 {{- with .Values.server.autoscaling }}
 {{- if .enabled }}
 ---
-apiVersion: {{ ternary "autoscaling/v2" "autoscaling/v2beta2" (semverCompare ">=1.23-0" $.Capabilities.KubeVersion.Version) }}
+apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   {{- include "pico.metadata" (dict "root" $ "component" "server" "name" $name) | nindent 2 }}

@@ -1,6 +1,6 @@
 {{- if include "pico.hasServers" . }}
 {{- $name := printf "%s-server" (include "pico.fullname" .) }}
-{{- $account := include "pico.server.serviceAccount" . }}
+{{- $account := include "pico.serviceAccount" (dict "root" . "component" "server") }}
 {{- $namespaces := .Values.controller.watchNamespaces }}
 {{- if .Values.server.serviceAccount.create }}
 ---

@@ -15,7 +15,7 @@ public sealed class SettingTableTests
     public void EachSetting_IsInBothSchemas_AndInTheManual()
     {
         var spec = ReadSchema("picoendpoints.yaml", "spec.properties");
-        var copied = Regex.Match(Read("charts/pico/templates/crd.yaml"), "range list (.*) }}").Groups[1].Value;
+        var copied = Regex.Match(Read("manifests/crds.tpl"), "range list (.*) }}").Groups[1].Value;
 
         Assert.All(PolicyFields.Names, field => Assert.Equal(JsonValueKind.Object, spec.GetProperty(field).ValueKind));
         Assert.Equal(PolicyFields.Names, copied.Split(' ').Select(field => field.Trim('"')));

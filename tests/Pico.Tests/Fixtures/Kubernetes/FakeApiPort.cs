@@ -31,6 +31,7 @@ internal sealed class FakeApiPort : IAsyncDisposable
                 request.Content = new StreamContent(context.Request.Body);
             using var response = await invoker.SendAsync(request, context.RequestAborted);
             context.Response.StatusCode = (int)response.StatusCode;
+            context.Response.ContentType = response.Content.Headers.ContentType?.MediaType;
             await context.Response.StartAsync();
             await CopyUntilTimeoutAsync(await response.Content.ReadAsStreamAsync(context.RequestAborted), context);
         });
