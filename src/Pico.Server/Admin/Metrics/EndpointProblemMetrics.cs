@@ -19,7 +19,7 @@ internal sealed class EndpointProblemMetrics
         (_routes, _lifecycle, _clusters, _services) = (routes, lifecycle, clusters, services);
         ServerMeter.Of(meters).CreateObservableGauge(
             "pico.endpoint.problem", Measure, null,
-            "1 for each endpoint of a connected customer or workload cluster that has lost its agents, or whose service no agent reaches.");
+            "1 for each endpoint of a connected customer or workload cluster that has no agent, or whose service no agent reaches.");
     }
 
     private IEnumerable<Measurement<int>> Measure()
@@ -27,8 +27,8 @@ internal sealed class EndpointProblemMetrics
         // A server that has not joined the others knows no routes.
         if (!_routes.Catalog.HasSites || !_lifecycle.IsReady)
             return [];
-        var lost = _routes.Offline.All.Where(static offline => offline.WasServed).Select(static offline => offline.Id);
-        return lost.Union(_services.Find(), StringComparer.Ordinal)
+        // After a restart, no server knows which endpoints have had an agent. So one that never had any counts too, as in the status.
+        return _routes.Offline.All.Select(static offline => offline.Id).Union(_services.Find(), StringComparer.Ordinal)
             .Where(IsOfConnectedSite)
             .Select(static id => new Measurement<int>(1, new KeyValuePair<string, object?>("endpoint", id)));
     }

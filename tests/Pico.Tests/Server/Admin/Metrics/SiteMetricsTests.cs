@@ -22,9 +22,11 @@ public sealed class SiteMetricsTests
     public async Task Item_ThatLosesItsAgent_IsAProblemAtEveryServer_UntilItsClusterIsSuspended()
     {
         await using var scene = await StartAsync(servers: 2);
-        await scene.ConnectAsync("store", "store-web");
+        await ProblemsAreAsync(scene.Server); // the cluster has never connected
+        await scene.ConnectAsync("store", "store-web", "store-kube", "store-cache");
+        await ProblemsAreAsync(scene.Server, "store-db store 1"); // as after a restart of all servers
         var database = await scene.ConnectAsync("store", "store-db");
-        await ProblemsAreAsync(scene.Server); // two items have never been served
+        await ProblemsAreAsync(scene.Server);
 
         await database.Tunnel.CloseAsync(TunnelError.None, "it stops");
 
@@ -38,6 +40,7 @@ public sealed class SiteMetricsTests
     public async Task FailingService_IsAProblem_OnlyOnceNoReplicaAtAnyServerReachesIt()
     {
         await using var scene = await StartAsync(servers: 1);
+        await scene.ConnectAsync("store", "store-web", "store-kube");
         await RegisterFailingAsync(await scene.ConnectAsync("store"), "store-cache", "store-db");
         await scene.AddServersAsync(1);
         var healthy = await scene.ConnectAsync("store", "store-db");
@@ -60,8 +63,11 @@ public sealed class SiteMetricsTests
         var customers = new TestCustomers();
         var secret = customers.Add("acme", "{name: web}, {name: db}");
         await using var server = await TestServer.StartAsync(options => options.Upstream.Auth.CustomerSource = customers);
+        await ProblemsAreAsync(server); // the customer has never connected
         await using var web = await ConnectAsync("web");
+        await ProblemsAreAsync(server, "acme-db acme 1"); // as after a restart of all servers
         await using var database = await ConnectAsync("db");
+        await ProblemsAreAsync(server);
 
         await database.Tunnel.CloseAsync(TunnelError.None, "it stops");
         await ProblemsAreAsync(server, "acme-db acme 1");
@@ -137,9 +143,10 @@ public sealed class SiteMetricsTests
                 Assert.Null(await agent.RegisterAsync($"{store}-{item}"));
         }
 
-        await ProblemsAreAsync(scene.Server); // this scrape uses up the names of the other metrics
+        await ScrapeAsync(scene.Server); // uses up the names of the other metrics
         var last = await scene.ConnectAsync(stores[^1]);
         Assert.Null(await last.RegisterAsync("store-1000-db"));
+        await ProblemsAreAsync(scene.Server);
         await last.Tunnel.CloseAsync(TunnelError.None, "it stops");
 
         await ProblemsAreAsync(scene.Server, "store-1000-db store-1000 1");
