@@ -44,11 +44,11 @@ internal sealed class AgentHistory(
     private readonly ConditionalWeakTable<Upstream, ServiceChange> _services = [];
     private readonly ConditionalWeakTable<Refusal, Customer> _refusedUnder = []; // the customer's record at the time of the refusal
     private readonly ConditionalWeakTable<TunnelRecord, object?> _ofDeletedRecords = []; // tunnels still closing when their record was recreated
-    private readonly ChangeSignal _customerLost = new();
+    private readonly ChangeSignal _endpointLost = new();
     private long _outageAt; // timestamp of the last mass disconnect; 0 if none
 
-    /// <summary>Completes when a customer's endpoint next loses its last agent, at any node.</summary>
-    public Task CustomerLost => _customerLost.Next;
+    /// <summary>Completes when an endpoint next loses its last agent, at any node.</summary>
+    public Task EndpointLost => _endpointLost.Next;
 
     /// <summary>The IP address in <paramref name="address"/>, without the port, which changes with each connection.</summary>
     public static string HostOf(string address) => IPEndPoint.TryParse(address, out var endPoint) ? endPoint.Address.ToString() : address;
@@ -64,12 +64,11 @@ internal sealed class AgentHistory(
         };
         tunnels.Renewed += _ => changes.Raise();
         tunnels.Removed += OnEnded;
-        routes.Appeared += _ => changes.Raise();
-        routes.Disappeared += endpoint =>
+        routes.Appeared += OnServed;
+        routes.Disappeared += _ =>
         {
             changes.Raise();
-            if (routes.Catalog.Find(endpoint.EndpointId).Customer is not null)
-                _customerLost.Raise();
+            _endpointLost.Raise();
         };
         routes.ChangedHere += (_, _) => changes.Raise();
         routes.RemovedHere += OnWithdrawn;
@@ -87,16 +86,11 @@ internal sealed class AgentHistory(
     {
         foreach (var outage in report.Outages)
         {
+            // The reason can still change when the tunnel ends. The latest departure wins a merge, so the copy is dated just before its original.
             if (outage.LastSeen is { } departure && !(DepartureOfEndpoint(outage.Id)?.At >= departure.At))
-                _withdrawals.Set(outage.Id, new Withdrawal(departure, IsLeaving: false, End: new()));
+                _withdrawals.Set(outage.Id, new Withdrawal(departure with { At = departure.At.AddTicks(-1) }, IsLeaving: false, End: new()));
         }
 
-        AdoptCustomers(report);
-    }
-
-    /// <summary>As <see cref="Adopt"/>, but only the customers' departures. The reason of an endpoint's can still change.</summary>
-    public void AdoptCustomers(NodeReport report)
-    {
         foreach (var customer in report.Customers)
         {
             if (customer.LastSeen is { } departure && !(DepartureOfCustomer(customer.Name)?.At >= departure.At))
@@ -249,6 +243,15 @@ internal sealed class AgentHistory(
             Cluster = AgentOrigin.Of(tunnel.Token)?.Cluster,
             SilentSince = IsLost(tunnel) ? time.GetUtcNow() - tunnel.Connection.Silence : null,
         };
+    }
+
+    // If the server of the new agent dies, nobody sees that agent go. An earlier departure must not explain that outage.
+    private void OnServed(EndpointUpstreams endpoint)
+    {
+        _withdrawals.Remove(endpoint.EndpointId);
+        if (routes.Catalog.Find(endpoint.EndpointId).Customer is { } customer)
+            _customerDepartures.Remove(customer);
+        changes.Raise();
     }
 
     private void OnEnded(TunnelRecord tunnel)

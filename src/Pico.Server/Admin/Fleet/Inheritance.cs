@@ -8,7 +8,7 @@ namespace Pico.Server.Admin.Fleet;
 
 /// <summary>
 /// Copies the other nodes' history of lost agents at startup, so that each outage's start and reason survive a rolling restart.
-/// Later it copies the departures of customers, so that those survive a crash of the node that held the tunnel.
+/// Later it copies the departures of agents, so that those survive a crash of the node that held the tunnel.
 /// </summary>
 internal sealed class Inheritance(
     PeerReports peers, Expectations expectations, AgentHistory history, DeletedWorkloadClusters deleted, NodeLifecycle lifecycle, OwnWorkloadClusters clusters,
@@ -28,14 +28,14 @@ internal sealed class Inheritance(
         await lifecycle.TakesClients.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         clusters.RecordStart();
         var copying = ProcessLoop.RunAsync(
-            "copying customers' departures", () => FollowAsync(() => history.CustomerLost, CopyAsync, time, stopped), time, stopped);
+            "copying agents' departures", () => FollowAsync(() => history.EndpointLost, CopyAsync, time, stopped), time, stopped);
         await InheritAsync();
         await copying;
 
         async Task CopyAsync()
         {
             foreach (var report in (await peers.ReportsAsync(stopped)).Answers)
-                history.AdoptCustomers(report);
+                history.Adopt(report);
         }
     }
 
