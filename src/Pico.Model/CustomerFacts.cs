@@ -34,14 +34,14 @@ public sealed record CustomerFacts(Customer Record, CustomerPresence Presence, I
         }
     }
 
+    /// <summary>Its last tunnel that ended; null if that was long before its outage, since the agent has then merely switched tunnels.</summary>
+    public Departure? LastDeparture => !IsServed && Presence.LastSeen?.At < LastLoss?.Since - Outage.Slack ? null : Presence.LastSeen;
+
     private bool HasAgent => Presence.Agents.Count > 0;
 
     private bool IsServed => Endpoints.Count > 0 ? Endpoints.Any(static endpoint => endpoint.IsServed) : HasAgent;
 
     private Outage? LastLoss => Endpoints.Select(static endpoint => endpoint.Outage).Where(static o => o is { WasServed: true }).MaxBy(static o => o!.Since);
-
-    // Ignore a tunnel that ended long before the outage, since its agent merely switched tunnels.
-    private Departure? LastDeparture => Presence.LastSeen?.At < LastLoss?.Since - Outage.Slack ? null : Presence.LastSeen;
 
     private string? Mistake => Problems is [var first, ..] ? $"Its PicoCustomer is invalid: {first}." : null;
 
@@ -55,8 +55,14 @@ public sealed record CustomerFacts(Customer Record, CustomerPresence Presence, I
             : (CustomerState.Connected, (HealthCause.None, null));
         var since = HasAgent ? Presence.Agents[0].ConnectedAt : IsServed ? null : LastLoss?.Since ?? Presence.LastSeen?.At;
         var ofConnections = Record.IsSuspended || Troubles.Count == 0 ? [] : TcpWarnings.Of(Troubles);
-        return new CustomerHealth(state, cause, reason, since, endpoints, [.. ofConnections, .. AgentWarnings.Of(Record, Presence, now)]);
+        return new CustomerHealth(state, cause, reason, since, endpoints, [.. ofConnections, .. AgentWarnings.Of(Record, Presence, now)])
+        {
+            DegradedSince = state == CustomerState.Degraded && FindWorst(endpoints) is { } worst ? Endpoints[endpoints.IndexOf(worst)].UnhealthySince : null,
+        };
     }
+
+    private static EndpointHealth? FindWorst(List<EndpointHealth> endpoints) =>
+        endpoints.Where(static endpoint => endpoint.State != EndpointState.Healthy).MaxBy(static endpoint => endpoint.State);
 
     private static (HealthCause, string?) WhyRefused(Refusal refusal) => refusal.IsOutdated
         ? (HealthCause.RecordChanged, "The PicoCustomer has changed since its agent was refused. A running agent retries within a minute.")
@@ -112,7 +118,7 @@ public sealed record CustomerFacts(Customer Record, CustomerPresence Presence, I
 
     private (HealthCause, string?)? WhyDegraded(List<EndpointHealth> endpoints)
     {
-        if (endpoints.MaxBy(static endpoint => endpoint.State) is { State: not EndpointState.Healthy } worst)
+        if (FindWorst(endpoints) is { } worst)
             return (worst.Cause, $"{worst.Id} is {EndpointStates.NameOf(worst.State)}{(worst.Reason is null ? "." : $": {worst.Reason}")}");
         if (endpoints.Count == 0 && Presence.IsUnresponsive())
             return (HealthCause.Unresponsive, "Its agents are not responding.");

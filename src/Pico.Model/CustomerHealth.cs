@@ -27,6 +27,9 @@ public sealed record CustomerHealth(
     CustomerState State, HealthCause Cause, string? Reason, DateTimeOffset? Since, IReadOnlyList<EndpointHealth> Endpoints,
     IReadOnlyList<HealthFinding> Warnings)
 {
+    /// <summary>Since when the endpoint that <see cref="Reason"/> names is unhealthy; null unless the customer is degraded, and that is known.</summary>
+    public DateTimeOffset? DegradedSince { get; init; }
+
     /// <summary>True if the customer is connected or degraded.</summary>
     public bool IsServed => State is CustomerState.Connected or CustomerState.Degraded;
 }

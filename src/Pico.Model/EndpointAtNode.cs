@@ -21,6 +21,9 @@ public sealed record EndpointAtNode
     /// <summary>When the current run of failed requests began; null if the last request succeeded.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
+    /// <summary>When an upstream was last heard, while all are silent; otherwise null. Only the server that holds a tunnel knows this of its agent.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>Requests (TCP: connections) per second, over the last 10 s.</summary>
     public double RequestsPerSecond { get; init; }
 
@@ -46,12 +49,14 @@ public sealed record EndpointAtNode
         var worst = others.Where(other => other.State > State && other.State != EndpointState.Offline).MaxBy(static other => other.State) ?? this;
         var explained = worst.Reason is null ? this : worst;
         EndpointAtNode[] all = [.. others, this];
+        var firstFailure = all.Where(static each => each.State >= EndpointState.Failing).Min(static each => each.FailingSince);
         return this with
         {
             State = worst.State,
             Reason = explained.Reason,
             OverloadReason = explained.OverloadReason,
-            FailingSince = worst.FailingSince ?? FailingSince,
+            FailingSince = firstFailure ?? worst.FailingSince ?? FailingSince,
+            SilentSince = all.Max(static each => each.SilentSince),
             RequestsPerSecond = all.Sum(static each => each.RequestsPerSecond),
             ErrorsPerSecond = all.Sum(static each => each.ErrorsPerSecond),
             MedianMilliseconds = all.Max(static each => each.MedianMilliseconds),

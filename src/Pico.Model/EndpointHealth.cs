@@ -21,6 +21,9 @@ public sealed record EndpointFacts(string Id, bool IsServed)
 
     /// <summary>How long ago its service last failed, if it may have recovered unnoticed; otherwise null.</summary>
     public TimeSpan? ServiceErrorAge { get; init; }
+
+    /// <summary>Since when it is offline, silent or failing; null if it is healthy, or that is not known.</summary>
+    public DateTimeOffset? UnhealthySince { get; init; }
 }
 
 /// <summary>The verdict on one endpoint.</summary>

@@ -14,11 +14,14 @@ public enum EndpointState
     [JsonStringEnumMemberName("degraded")]
     Degraded,
 
-    /// <summary>At least half of the requests in the last second or two failed, or the last three did and the latest failure is under a minute old.</summary>
+    /// <summary>
+    /// No upstream reaches the service, or at least half of the requests in the last second or two failed, or the last three did and the latest
+    /// failure is under a minute old.
+    /// </summary>
     [JsonStringEnumMemberName("failing")]
     Failing,
 
-    /// <summary>All upstreams are out of rotation.</summary>
+    /// <summary>No upstream responds: its agents are silent, or the servers that hold their tunnels cannot be reached.</summary>
     [JsonStringEnumMemberName("unavailable")]
     Unavailable,
 

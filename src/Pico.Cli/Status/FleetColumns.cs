@@ -24,7 +24,7 @@ internal static class FleetColumns
     [
         new("CUSTOMER", c => c.Name) { Least = 24 },
         new("STATE", c => c.State) { Colour = StatusColumns.ColourOf },
-        new("FOR", c => Age(now, c.Since)) { IsNumber = true },
+        new("FOR", c => Age(now, c.DegradedSince ?? c.Since)) { IsNumber = true },
         new("AGENTS", c => ConsoleText.Number(c.Agents.Count)) { IsNumber = true, Rank = 3 },
         new("ENDPOINTS", c => $"{c.ReadyEndpoints}/{c.Endpoints.Count}") { IsNumber = true, Rank = 1 },
         new("ADDRESS", c => Distinct(c, a => a.Address, c.LastSeen?.Address)) { Least = 15, Rank = 2 },
@@ -82,6 +82,7 @@ internal static class FleetColumns
         new("NAMESPACE", a => a.Namespace ?? "") { Least = 12, IsOptional = true },
         new("CUSTOMER", a => a.Customer ?? "") { Least = 16, Rank = 1 },
         new("STATE", a => a.State) { Colour = StatusColumns.ColourOf },
+        new("SILENT SINCE", a => ConsoleText.Time(a.SilentSince)) { IsOptional = true },
         new("ADDRESS", a => a.Address) { Rank = 2 },
         new("SOFTWARE", a => a.Software) { Rank = 4 },
         new("AGE", a => ConsoleText.Age(TimeSpan.FromSeconds(a.AgeSeconds))) { IsNumber = true, Rank = 2 },

@@ -36,11 +36,7 @@ internal static class StatusColumns
         new("IN FLIGHT", e => ConsoleText.Number(e.InFlight)) { IsNumber = true, Rank = 4 },
         new("FAILING SINCE", e => ConsoleText.Time(e.FailingSince)) { IsWide = true },
         new("CUSTOMER", e => e.Customer ?? "") { IsWide = true },
-        new("REASON", e => e.Outage is { WasServed: true } lost ? $"for {ConsoleText.Age(now - lost.Since)}: {e.Reason}" : e.Reason ?? "")
-        {
-            Least = 12,
-            Rank = 1,
-        },
+        new("REASON", e => Explain(e, now)) { Least = 12, Rank = 1 },
     ];
 
     public static IReadOnlyList<Column<(string Endpoint, UpstreamStatus Upstream)>> Upstreams { get; } =
@@ -70,6 +66,7 @@ internal static class StatusColumns
         new("ADDRESS", t => t.Address) { Rank = 3 },
         new("ZONE", t => t.Zone) { Rank = 5 },
         new("STATE", t => t.State) { Colour = ColourOf },
+        new("SILENT SINCE", t => ConsoleText.Time(t.SilentSince)) { IsOptional = true },
         new("AGE", t => ConsoleText.Age(TimeSpan.FromSeconds(t.AgeSeconds))) { IsNumber = true, Rank = 1 },
         new("RTT MS", t => ConsoleText.Figure(t.RoundTripMilliseconds)) { IsNumber = true, Rank = 2 },
         new("STREAMS", t => ConsoleText.Number(t.Streams)) { IsNumber = true, Rank = 2 },
@@ -131,6 +128,17 @@ internal static class StatusColumns
         "failing" or "unavailable" or "failed" or "dead" or "ejected" or "down" or "offline" or "differs" or "invalid" => Color.Red,
         _ => null,
     };
+
+    /// <summary>Why no agent reaches the service; empty if the endpoint's reason says so already.</summary>
+    public static string ServiceErrorOf(EndpointStatus endpoint) =>
+        endpoint.ServiceError is { } error && endpoint.Reason?.EndsWith(error, StringComparison.Ordinal) != true ? error : "";
+
+    private static string Explain(EndpointStatus endpoint, DateTimeOffset now)
+    {
+        var reason = ServiceErrorOf(endpoint) is [_, ..] error ? $"{endpoint.Reason}. {error}" : endpoint.Reason ?? "";
+        var since = endpoint.Outage is { WasServed: true } lost ? lost.Since : endpoint.SilentSince;
+        return since is { } known ? $"for {ConsoleText.Age(now - known)}: {reason}" : reason;
+    }
 
     private static IEnumerable<LineStatus> Directions(IReadOnlyList<TunnelStatus> tunnels) =>
         tunnels.SelectMany(static tunnel => new[] { tunnel.FromAgent, tunnel.ToAgent }).OfType<LineStatus>();

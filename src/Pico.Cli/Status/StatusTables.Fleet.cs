@@ -57,6 +57,7 @@ internal sealed partial class StatusTables
             ("labels", FleetColumns.Labels(customer)),
             ("state", customer.State),
             ("since", ConsoleText.Time(customer.Since)),
+            ("silent since", ConsoleText.Time(customer.SilentSince)),
             ("reason", customer.Reason ?? ""),
             .. customer.Warnings.Select(static warning => ("warning", warning.Reason)),
             ("last seen", customer.Agents.Count == 0 ? Describe(customer.LastSeen) : ""),

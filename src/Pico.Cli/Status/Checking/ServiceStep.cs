@@ -90,7 +90,7 @@ internal sealed class ServiceStep(StatusCheckSettings settings, ServerView serve
                 Name, $"the last connection to the service failed. {serviceError}", $"Check that the service is running at that address. {untried.Advice}");
         if (_endpoint.State == EndpointState.Unavailable)
             return Finding.Broken(
-                "tunnel", $"no tunnel can be used: {_endpoint.Reason ?? "all tunnels are temporarily skipped after failures"}",
+                "tunnel", $"no tunnel can be used: {_endpoint.Reason ?? "the servers that hold the tunnels cannot be reached"}",
                 $"Check the agent and its log. {untried.Advice}");
         var trouble = (server.InCluster ?? _endpoint) switch
         {

@@ -18,7 +18,9 @@ internal sealed record AdminParameter(string Name, string Summary)
 
     public static AdminParameter Node { get; } = new("node", "Forward the query to the specified server, over the peer link.");
 
-    public static AdminParameter Search { get; } = new("search", "Only items whose name contains this text (case-insensitive).");
+    public static AdminParameter Search { get; } = new(
+        "search", "Only items whose name contains this text (case-insensitive). Customers, clusters, agents and tunnels also match by endpoint or version, "
+        + "and all but clusters by their agent's name or address.");
 
     public static AdminParameter Limit { get; } = new(
         "limit", $"Maximum number of items to return: 1 to {AdminQuery.MaxLimit} (default {AdminQuery.DefaultLimit}).")

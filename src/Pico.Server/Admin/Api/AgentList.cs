@@ -6,7 +6,7 @@ using Pico.Server.Tunnels;
 
 namespace Pico.Server.Admin.Api;
 
-/// <summary>Pages of the cluster's agents: those without an open tunnel first, then by name.</summary>
+/// <summary>Pages of the cluster's agents: the silent ones and those without an open tunnel first, then by name.</summary>
 internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, PeerReports peers)
 {
     private const string Sort = "agent";
@@ -41,6 +41,7 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
             Cluster = newest.Cluster,
             Namespace = newest.Namespace,
             State = tunnels.Select(static tunnel => tunnel.State).MinBy(static state => state switch { "open" => 0, "resuming" => 1, _ => 2 })!,
+            SilentSince = tunnels.All(static tunnel => tunnel.SilentSince is not null) ? tunnels.Max(static tunnel => tunnel.SilentSince) : null,
             Software = newest.Software,
             Outdated = AgentVersions.Explain(AgentVersions.Of(newest.Software)),
             Zone = newest.Zone,
@@ -61,9 +62,11 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
     private static bool HasDialled(AgentStatus agent, string search) =>
         agent.Tunnels.Any(tunnel => TunnelList.SelectsHost(search, tunnel.Host, tunnel.ServerName));
 
-    private static bool Has(AgentStatus agent, string search) => IsFrom(agent, search) || HasDialled(agent, search) || agent.Endpoints
-        .Concat([agent.Name, agent.Id, agent.Address, agent.Software, agent.TokenSubject])
-        .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
+    private static bool Has(AgentStatus agent, string search) => IsFrom(agent, search) || HasDialled(agent, search) || TextSearch.Finds(search,
+    [
+        agent.Name, agent.Id, agent.Address, agent.Software, agent.TokenSubject, agent.Customer, .. agent.Endpoints,
+        .. agent.Tunnels.Select(static tunnel => tunnel.Host),
+    ]);
 
     private IEnumerable<TunnelStatus> AllTunnels(string? endpointId, Survey<List<TunnelStatus>> others) =>
         tunnels.All.Where(tunnel => TunnelList.Serves(tunnel, endpointId)).Select(reporter.Describe).Concat(others.Answers.SelectMany(static all => all));
@@ -80,7 +83,7 @@ internal sealed class AgentList(AgentTunnels tunnels, TunnelReporter reporter, P
             total++;
             var isWanted = (customer is null || customer.Equals(agent.Customer, StringComparison.OrdinalIgnoreCase)) && (zone is null || agent.Zone == zone);
             if (isWanted && (search is null || Has(agent, search)))
-                selection.Add(agent.State == "open" ? 0 : 1, PageCursor.NameOf(agent.Name, $"{agent.Id} {agent.Customer}"), agent);
+                selection.Add(agent is { State: "open", SilentSince: null } ? 0 : 1, PageCursor.NameOf(agent.Name, $"{agent.Id} {agent.Customer}"), agent);
         }
 
         var (things, next) = selection.Take(Sort);

@@ -23,6 +23,9 @@ public sealed record AgentStatus
     /// <summary>The best state of its tunnels: <c>open</c>, else <c>resuming</c>, else <c>leaving</c>.</summary>
     public required string State { get; init; }
 
+    /// <summary>When it was last heard, while none of its tunnels responds; otherwise null.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>Its software and version.</summary>
     public required string Software { get; init; }
 

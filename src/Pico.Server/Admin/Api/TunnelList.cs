@@ -55,10 +55,11 @@ internal sealed class TunnelList(AgentTunnels tunnels, TunnelReporter reporter)
     private static bool Has(TunnelRecord tunnel, string search)
     {
         var agent = tunnel.Connection.Remote;
-        return agent.Name.Contains(search, StringComparison.OrdinalIgnoreCase)
-            || agent.Id.Contains(search, StringComparison.OrdinalIgnoreCase)
-            || AgentOrigin.Of(tunnel.Token)?.Matches(search) == true
-            || SelectsHost(search, tunnel.Host, tunnel.ServerName)
-            || tunnel.Connection.RemoteAddress.Contains(search, StringComparison.OrdinalIgnoreCase);
+        string?[] texts =
+        [
+            agent.Name, agent.Id, agent.Software, agent.Zone, tunnel.Connection.RemoteAddress, tunnel.Host, tunnel.Token.Subject,
+            .. tunnel.Upstreams.Select(static entry => entry.Value.EndpointId),
+        ];
+        return TextSearch.Finds(search, texts) || AgentOrigin.Of(tunnel.Token)?.Matches(search) == true || SelectsHost(search, tunnel.Host, tunnel.ServerName);
     }
 }

@@ -50,11 +50,13 @@ internal sealed class CustomerPages(CustomerReporter customers)
     private static bool HasCause(CustomerStatus customer, string? cause) => cause is null || customer.Cause == cause
         || customer.Endpoints.Any(endpoint => endpoint.Cause == cause) || customer.Warnings.Any(warning => warning.Cause == cause);
 
-    private static bool HasText(CustomerStatus customer, string? search) => search is null || customer.Agents
-        .SelectMany(static agent => new[] { agent.Name, agent.Address })
-        .Concat(customer.Endpoints.Select(static endpoint => endpoint.Id))
-        .Append(customer.Name)
-        .Any(text => text.Contains(search, StringComparison.OrdinalIgnoreCase));
+    private static bool HasText(CustomerStatus customer, string? search) => search is null || TextSearch.Finds(search,
+    [
+        customer.Name,
+        .. customer.Endpoints.Select(static endpoint => endpoint.Id),
+        .. customer.Agents.SelectMany(static agent => new[] { agent.Name, agent.Address, agent.Software }),
+        .. customer is { Agents: [], LastSeen: { } last } ? new[] { last.Agent, last.Address, last.Software } : [],
+    ]);
 
     // The sort key. Higher values come first, and ties are sorted by name.
     private static double FigureOf(CustomerStatus customer, string sort) => sort switch

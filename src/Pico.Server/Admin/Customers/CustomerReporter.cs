@@ -32,6 +32,8 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             Reason = health.Reason,
             Warnings = [.. health.Warnings.Select(CustomerWarning.Of)],
             Since = health.Since,
+            DegradedSince = health.DegradedSince,
+            SilentSince = SilentSince(snapshots),
             LastHeardAt = facts.LastHeardAt,
             ExpiresAt = lastsForEver ? null : customer.Credentials.Max(static credential => credential.Expires),
             RequestsPerSecond = Math.Round(snapshots.Sum(static each => each.Traffic.RequestsPerSecond), 2),
@@ -42,7 +44,7 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
             ReadyEndpoints = health.Endpoints.Count(static endpoint => endpoint.IsReady),
             Endpoints = [.. customer.Endpoints.Select((entry, i) => Describe(entry, snapshots[i], health.Endpoints[i]))],
             Agents = facts.Presence.Agents,
-            LastSeen = facts.Presence.LastSeen,
+            LastSeen = facts.LastDeparture,
             LastRefusal = facts.Presence.LastRefusal,
             Problems = facts.Problems,
         };
@@ -59,6 +61,12 @@ internal sealed class CustomerReporter(RouteTable routes, EndpointReporter endpo
     private static EndpointFacts FactsOf(EndpointSnapshot snapshot) => snapshot.Declaration.CustomersRival is { } rival
         ? snapshot.Facts with { Conflict = $"The ID belongs to {rival}. Rename one of the two endpoints." }
         : snapshot.Facts;
+
+    private static DateTimeOffset? SilentSince(List<EndpointSnapshot> snapshots)
+    {
+        var times = snapshots.Where(static each => each.Endpoint is not null).Select(static each => each.Traffic.SilentSince).ToList();
+        return times.Contains(null) ? null : times.Max();
+    }
 
     private static PermittedEndpoint Describe(CustomerEndpoint entry, EndpointSnapshot snapshot, EndpointHealth health)
     {

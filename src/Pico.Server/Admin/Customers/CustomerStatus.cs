@@ -26,6 +26,12 @@ public sealed record CustomerStatus
     /// <summary>When its oldest open tunnel began, or when it was disconnected. Null if no running node has seen an agent of it.</summary>
     public DateTimeOffset? Since { get; init; }
 
+    /// <summary>Since when the endpoint that <see cref="Reason"/> names is unhealthy. Null unless the customer is <c>degraded</c>, and that is known.</summary>
+    public DateTimeOffset? DegradedSince { get; init; }
+
+    /// <summary>When an agent was last heard, while the servers keep its tunnels and none of its endpoints responds; otherwise null.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>When its last agent was last heard. Null while it has an agent, and if no running node has seen one.</summary>
     public DateTimeOffset? LastHeardAt { get; init; }
 
@@ -56,7 +62,7 @@ public sealed record CustomerStatus
     /// <summary>The agents that are connected with one of its secrets; the first 16.</summary>
     public required IReadOnlyList<PresentAgent> Agents { get; init; }
 
-    /// <summary>Its last tunnel that ended; null if no running node has seen one end.</summary>
+    /// <summary>Its last tunnel that ended; null if no running node has seen one end, or the customer has returned from that outage.</summary>
     public Departure? LastSeen { get; init; }
 
     /// <summary>Its last refused tunnel or registration; null if there was none.</summary>

@@ -77,10 +77,13 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         var durations = traffic?.Durations(time.GetTimestamp(), time.TimestampFrequency);
         var inFlight = 0;
         var areAllSilent = true;
+        DateTimeOffset? lastHeardAt = null;
         foreach (var upstream in endpoint is null ? [] : endpoint.Upstreams)
         {
             inFlight += upstream.Outstanding;
             areAllSilent &= upstream.IsSilent;
+            if (areAllSilent && SilentSince(upstream) is { } since)
+                lastHeardAt = lastHeardAt > since ? lastHeardAt : since;
         }
 
         var state = endpoint is null ? EndpointState.Offline : StateOf(endpoint, figures);
@@ -95,6 +98,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
             Reason = reason,
             OverloadReason = words is { Length: > 0 } ? PrintableText.Of(EventLog.Cut(words)) : null,
             FailingSince = time.GetUtcNow() - figures.FailingFor,
+            SilentSince = reason == EndpointHealth.NoAnswer ? lastHeardAt : null,
             RequestsPerSecond = figures.RequestsPerSecond,
             ErrorsPerSecond = figures.ErrorsPerSecond,
             MedianMilliseconds = Milliseconds(durations?.Median),
@@ -103,11 +107,18 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
         };
     }
 
+    private DateTimeOffset? SilentSince(Upstream upstream) => upstream switch
+    {
+        LocalUpstream local => local.Record?.LongSilence.Since,
+        RemoteUpstream { Peer.Link.Current: { IsSilent: true } link } => time.GetUtcNow() - link.Silence,
+        _ => null,
+    };
+
     private EndpointState StateOf(EndpointUpstreams endpoint, in TrafficFigures figures)
     {
         var hasUsable = false;
-        var hasSilent = false;
-        var hasFaulty = false;
+        var hasUnreachable = false;
+        var hasEjected = false;
         var hasOwnFault = false;
         foreach (var upstream in endpoint.Upstreams)
         {
@@ -119,13 +130,18 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
             var isDraining = upstream is RemoteUpstream remote && (remote.Peer.IsDraining || lifecycle.IsDraining);
             var isSilent = upstream.IsSilent;
             hasUsable |= isDraining ? !isSilent : !hasFault;
-            hasSilent |= isSilent;
-            hasFaulty |= hasFault && !isDraining;
-            hasOwnFault |= hasFault && !isDraining && !IsAtLostServer(upstream);
+            var isFaulty = hasFault && !isDraining;
+            var isOwnFault = isFaulty && !IsAtLostServer(upstream);
+            hasUnreachable |= isSilent || (isFaulty && !isOwnFault);
+            hasEjected |= isOwnFault && !isSilent;
+            hasOwnFault |= isOwnFault;
         }
 
+        // An ejection ends and begins again while its cause lasts, so it has the same state as the failed requests in between.
+        if (!hasUsable && hasEjected)
+            return EndpointState.Failing;
         // Closed upstreams alone prove nothing: they are about to be removed, or their node's metadata is about to arrive.
-        if (!hasUsable && (hasFaulty || hasSilent))
+        if (!hasUsable && hasUnreachable)
             return EndpointState.Unavailable;
         if (figures.RecentErrorShare >= FailingShare || (figures.ErrorsInARow >= FailingRow && figures.SinceLastError < EndpointSnapshot.FailureLifetime))
             return EndpointState.Failing;

@@ -52,24 +52,36 @@ internal sealed record EndpointSnapshot(EndpointUpstreams? Endpoint, EndpointAtN
         Outage = Outage,
         StateByTraffic = State,
         ServiceErrorAge = ServiceErrorAge,
+        UnhealthySince = UnhealthySince,
         TrafficError = Traffic.OverloadReason is { } words ? $"{Traffic.Reason} ({words})" : Traffic.Reason,
     };
 
     /// <summary>Why it is not healthy. Reports tell silent agents only by <see cref="EndpointHealth.NoAnswer"/>.</summary>
-    public HealthCause Cause => EndpointHealth.Assess(Facts, ServiceFailure?.Error, isUnresponsive: Traffic.Reason == EndpointHealth.NoAnswer).Cause;
+    public EndpointHealth Health => EndpointHealth.Assess(Facts, ServiceFailure?.Error, isUnresponsive: Traffic.Reason == EndpointHealth.NoAnswer);
+
+    /// <inheritdoc cref="EndpointFacts.UnhealthySince"/>
+    public DateTimeOffset? UnhealthySince => this switch
+    {
+        { Outage: { } outage } => outage.WasServed ? outage.Since : null,
+        { State: EndpointState.Healthy } => null,
+        _ => Traffic.SilentSince ?? FailingSince,
+    };
 
     /// <summary>The <see cref="Traffic"/> as it is shown: rounded, and with its outage or its service's failure.</summary>
     public EndpointAtNode Summary => Traffic with
     {
         State = State,
         Reason = Outage?.Explain() ?? Traffic.Reason ?? ServiceReason,
-        FailingSince = Traffic.FailingSince ?? ServiceFailure?.At,
+        FailingSince = FailingSince,
         RequestsPerSecond = Math.Round(Traffic.RequestsPerSecond, 2),
         ErrorsPerSecond = Math.Round(Traffic.ErrorsPerSecond, 2),
     };
 
     /// <summary>The summary of this node alone, and those of the others.</summary>
     public IReadOnlyList<EndpointAtNode> ByNode => [(this with { Traffic = Here }).Summary, .. Others];
+
+    // The earlier of the two, so that the age does not start again when the first client arrives.
+    private DateTimeOffset? FailingSince => ServiceFailure?.At < Traffic.FailingSince ? ServiceFailure.At : Traffic.FailingSince ?? ServiceFailure?.At;
 
     private TimeSpan? ServiceErrorAge => IsServiceErrorStale ? SinceServiceFailed : null;
 

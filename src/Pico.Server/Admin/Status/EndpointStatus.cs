@@ -31,6 +31,9 @@ public sealed record EndpointStatus
     /// <summary>Since when every request is an error; null if the last one was none.</summary>
     public DateTimeOffset? FailingSince { get; init; }
 
+    /// <summary>When an upstream was last heard, while all are silent; otherwise null. Agents at other servers need <c>scope=cluster</c>.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>Requests (TCP: connections) that ended (began) per second, over the last 10 s.</summary>
     public required double RequestsPerSecond { get; init; }
 
@@ -103,6 +106,7 @@ public sealed record EndpointStatus
             ServiceError = snapshot.ServiceFailure?.Error,
             IsServiceErrorStale = snapshot.IsServiceErrorStale,
             FailingSince = summary.FailingSince,
+            SilentSince = summary.SilentSince,
             RequestsPerSecond = summary.RequestsPerSecond,
             ErrorsPerSecond = summary.ErrorsPerSecond,
             MedianMilliseconds = summary.MedianMilliseconds,

@@ -53,7 +53,10 @@ public sealed record StatusTotals
     /// <summary>Those of them that are unavailable or failing.</summary>
     public required int EndpointsFailing { get; init; }
 
-    /// <summary>Those of them that are degraded.</summary>
+    /// <summary>How many of <see cref="EndpointsFailing"/> are unavailable.</summary>
+    public int EndpointsUnavailable { get; init; }
+
+    /// <summary>The endpoints that are degraded.</summary>
     public required int EndpointsDegraded { get; init; }
 
     /// <summary>Ports of endpoints that this node cannot open; <c>/status/ports</c> says why.</summary>

@@ -12,14 +12,12 @@ internal sealed class StatusReporter(
     /// <summary>The status of the cluster, or without <paramref name="cluster"/> of this node, with the endpoints that the query asks for.</summary>
     public ServerStatus Report(AdminQuery query, ClusterView? cluster)
     {
-        var (rate, errors, failing, degraded) = (0.0, 0.0, 0, 0);
+        var (rate, errors) = (0.0, 0.0);
         var unhealthy = new List<EndpointSnapshot>();
         var endpointPage = endpoints.List(query, cluster, endpoint =>
         {
             rate += endpoint.Traffic.RequestsPerSecond;
             errors += endpoint.Traffic.ErrorsPerSecond;
-            failing += endpoint.State is EndpointState.Failing or EndpointState.Unavailable ? 1 : 0;
-            degraded += endpoint.State == EndpointState.Degraded ? 1 : 0;
             if (endpoint.State != EndpointState.Healthy)
                 unhealthy.Add(endpoint);
         });
@@ -34,8 +32,9 @@ internal sealed class StatusReporter(
             {
                 Nodes = all.Count,
                 Endpoints = endpointPage.Total,
-                EndpointsFailing = failing,
-                EndpointsDegraded = degraded,
+                EndpointsFailing = Count(EndpointState.Failing) + Count(EndpointState.Unavailable),
+                EndpointsUnavailable = Count(EndpointState.Unavailable),
+                EndpointsDegraded = Count(EndpointState.Degraded),
                 PortsFailed = ports.CountFailed(),
                 Tunnels = tunnelPage.Total,
                 ClientConnections = (all[0].ClientConnections ?? 0) + others.Sum(static other => other.ClientConnections),
@@ -52,5 +51,7 @@ internal sealed class StatusReporter(
             Gossip = gossip.Report(),
             Cluster = cluster is null ? null : problems.Summarize(cluster, all, unhealthy),
         };
+
+        int Count(EndpointState state) => unhealthy.Count(endpoint => endpoint.State == state);
     }
 }

@@ -31,6 +31,7 @@ internal sealed class TunnelReporter(NodeIdentity node, ICustomerDirectory custo
             Host = tunnel.Host is { Length: > 0 } host ? host : null,
             ServerName = tunnel.ServerName,
             State = line.IsResuming ? "resuming" : tunnel.IsInUse ? "open" : "leaving",
+            SilentSince = tunnel.LongSilence.Since,
             AgeSeconds = Math.Round(time.GetElapsedTime(tunnel.OpenedAt).TotalSeconds, 3),
             RoundTripMilliseconds = connection.RoundTripTime > TimeSpan.Zero ? Math.Round(connection.RoundTripTime.TotalMilliseconds, 3) : null,
             FromAgent = LineStatus.Of(line.Receiving),

@@ -37,6 +37,9 @@ public sealed record TunnelStatus
     /// <summary><c>open</c>, <c>resuming</c> while it waits for a new connection, or <c>leaving</c> while it lives for the streams that it has.</summary>
     public required string State { get; init; }
 
+    /// <summary>When the agent was last heard, while it does not respond; otherwise null.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>For how long it has been connected.</summary>
     public required double AgeSeconds { get; init; }
 

@@ -23,13 +23,13 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
         var after = query.Cursor(Sort, "The continue token is not valid for a list of workload clusters.");
 
         var all = clusters.Assess(view.Others);
-        var matching = all.Where(verdict => HasState(verdict.Health, state) && HasName(verdict.Name, search)).ToList();
+        var agents = view.Snapshot.Reports.SelectMany(static report => report.WorkloadAgents).ToLookup(static part => part.Name);
+        var matching = all.Where(verdict => HasState(verdict.Health, state) && HasText(verdict, agents[verdict.Name], search)).ToList();
         var selection = new PageSelection<WorkloadClusterVerdict>(query.Limit(), after);
         foreach (var verdict in matching)
             selection.Add(RankOf(verdict), verdict.Name, verdict);
 
         var (page, next) = selection.Take(Sort);
-        var agents = view.Snapshot.Reports.SelectMany(static report => report.WorkloadAgents).ToLookup(static part => part.Name);
         return new([.. page.Select(verdict => Describe(verdict, [.. agents[verdict.Name]]))], all.Count, next?.ToString())
         {
             Matching = matching.Count,
@@ -38,8 +38,12 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
     }
 
     // "cluster=NAME" selects one cluster, as it does in the lists of agents and tunnels.
-    private static bool HasName(string name, string search) =>
-        name.Contains(search, StringComparison.OrdinalIgnoreCase) || search.Equals($"cluster={name}", StringComparison.OrdinalIgnoreCase);
+    private static bool HasText(WorkloadClusterVerdict verdict, IEnumerable<WorkloadClusterAgents> parts, string search) =>
+        search.Equals($"cluster={verdict.Name}", StringComparison.OrdinalIgnoreCase)
+        || TextSearch.Finds(search, verdict.Name, LastSeenOf(verdict.Report)?.Software)
+        || TextSearch.Finds(search, parts.SelectMany(static part => part.Endpoints.Concat(part.Software)));
+
+    private static Departure? LastSeenOf(WorkloadClusterReport report) => report.ConnectedSince is null ? report.LastSeen : null;
 
     private static bool HasState(WorkloadClusterHealth health, string? state) =>
         state is null || state == MetricLabel.Of(health.State) || (state == AdminParameter.Unhealthy && health.IsProblem);
@@ -64,7 +68,7 @@ internal sealed class WorkloadClusterPages(OwnWorkloadClusters clusters)
     private static WorkloadClusterStatus Describe(WorkloadClusterVerdict verdict, List<WorkloadClusterAgents> parts)
     {
         var (report, health) = verdict;
-        var lastSeen = report.ConnectedSince is null ? report.LastSeen : null;
+        var lastSeen = LastSeenOf(report);
         var endpoints = parts.SelectMany(static part => part.Endpoints).Distinct().Order(StringComparer.Ordinal).ToList();
         return new()
         {

@@ -31,6 +31,9 @@ public sealed class WorkloadClusterStatusTests : IDisposable
         await servers[0].ShowsAsync(
             "clusters",
             @"\neast +connected +\w+ +2 +3 +pico/0\.15\.9,pico/0\.15\.10 .*\nfar-east +connected .*\nunused +offline .*\n.*--search cluster=east\n");
+        await servers[0].ShowsAsync("clusters --search east-db", @"\ACLUSTER.*\neast .*\nFor a cluster's agents");
+        await servers[0].ShowsAsync("clusters --search 0.15.9", @"\ACLUSTER.*\neast .*\nFor a cluster's agents");
+        await servers[1].ShowsAsync("tunnels --search east-db", @"\AAGENT.*\npod-b .*\nThese are only");
         await servers[0].ShowsAsync("agents --search cluster=east", @"\AAGENT.*\npod-a .*\npod-b .*\n\z");
         await servers[0].ShowsAsync("all", @"\Anode:(?s:.*)clusters: +3, of which 0 offline, 0 invalid");
         Assert.Equal(["connected east 1", "connected far-east 1", "pending unused 1"], await servers[0].SeriesAsync(Metric));

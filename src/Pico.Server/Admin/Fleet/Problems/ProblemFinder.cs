@@ -91,7 +91,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
         var cause = FindingTable.CodeOf(health.Cause);
         if (health.State is CustomerState.Offline or CustomerState.Degraded)
         {
-            var since = hasLeft ? health.Since : null;
+            var since = hasLeft ? health.Since : health.DegradedSince;
             yield return new(SiteId.Customer, name, MetricLabel.Of(health.State), health.Reason, since) { Cause = cause, IsNeverSeen = isNeverSeen };
         }
 
@@ -135,16 +135,15 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
 
     private static ClusterProblem Of(EndpointSnapshot endpoint)
     {
-        var summary = endpoint.Summary;
-        var since = endpoint.Outage is not { } outage ? summary.FailingSince : outage.WasServed ? outage.Since : null;
-        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(summary.State), summary.Reason, since)
+        var health = endpoint.Health;
+        return new ClusterProblem("endpoint", endpoint.Id, EndpointStates.NameOf(health.State), health.Reason, endpoint.UnhealthySince)
         {
-            Cause = FindingTable.CodeOf(endpoint.Cause),
+            Cause = FindingTable.CodeOf(health.Cause),
             IsNeverSeen = endpoint.Outage is { WasServed: false, LastSeen: null, LastRefusal: null },
         };
     }
 
-    private static ClusterProblem? Of(NodeStatus node, ClusterView cluster)
+    private ClusterProblem? Of(NodeStatus node, ClusterView cluster, DateTimeOffset now)
     {
         var reason = node switch
         {
@@ -156,7 +155,11 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
                 "The server did not report its status, so its traffic and agents are not shown.",
             _ => null,
         };
-        return reason is null ? null : new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason);
+        if (reason is null)
+            return null;
+        var links = servers.Others.Where(other => other.Member.Life.NodeId == node.Id).Select(static other => other.Peer?.Link.Current);
+        var silence = links.FirstOrDefault(static link => link is { IsSilent: true })?.Silence;
+        return new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason, now - silence);
     }
 
     private static ClusterProblem Of(MissingServer server, DateTimeOffset now)
@@ -169,7 +172,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
     private IEnumerable<ClusterProblem> OfServers(IReadOnlyList<NodeStatus> nodes, ClusterView cluster, DateTimeOffset now)
     {
         var missing = servers.Missing;
-        var known = nodes.Where(node => !missing.Any(server => server.Name == node.Id)).Select(node => Of(node, cluster)).OfType<ClusterProblem>();
+        var known = nodes.Where(node => !missing.Any(server => server.Name == node.Id)).Select(node => Of(node, cluster, now)).OfType<ClusterProblem>();
         return missing.Select(server => Of(server, now)).Concat(known);
     }
 

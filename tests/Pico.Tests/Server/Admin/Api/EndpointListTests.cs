@@ -97,7 +97,10 @@ public sealed class EndpointListTests
         first.OpenFailed(StreamError.ServiceUnreachable);
         Assert.Equal(EndpointState.Degraded, State());
         second.Open = false;
+        Assert.Equal(EndpointState.Failing, State());
+        first.Silent = true;
         Assert.Equal(EndpointState.Unavailable, State());
+        first.Silent = false;
 
         first.OpenSucceeded();
         Assert.Equal(EndpointState.Healthy, State()); // a tunnel that closes, as in a roll, is no trouble
@@ -109,6 +112,19 @@ public sealed class EndpointListTests
         Assert.Equal(EndpointState.Degraded, State());
         _time.Advance(TimeSpan.FromSeconds(10));
         Assert.Equal(EndpointState.Healthy, State());
+    }
+
+    [Fact]
+    public void State_OfAnUnreachableService_IsTheSameDuringAnEjectionAndAfterIt()
+    {
+        var upstream = new TestUpstream("a", _time);
+        _routes.Add(upstream);
+        Count("a", 3, 502);
+
+        upstream.OpenFailed(StreamError.ServiceUnreachable);
+        Assert.Equal((true, EndpointState.Failing), (upstream.IsEjected, State()));
+        _time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal((false, EndpointState.Failing), (upstream.IsEjected, State()));
     }
 
     [Fact]

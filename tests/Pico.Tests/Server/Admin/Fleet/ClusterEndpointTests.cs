@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Pico.Model;
 using Pico.Server.Admin.Api;
 using Pico.Server.Admin.Events;
+using Pico.Server.Admin.Fleet;
 using Pico.Server.Admin.Status;
 using Pico.Server.Proxy.Ports;
 using Pico.Tests.Fixtures.Cli;
@@ -47,6 +48,30 @@ public sealed class ClusterEndpointTests
 
         Assert.Equal((EndpointState.Offline, "http", "test"), (lost.State, lost.Protocol, lost.Outage!.LastSeen!.Agent));
         Assert.Equal(1, back.UpstreamCount);
+    }
+
+    [Fact]
+    public async Task Departure_ThatAnotherServerHasCopied_StillGetsItsFinalReason()
+    {
+        await using var scene = await FleetScene.StartAsync();
+        await using var agent = await scene.Cluster[0].ServeTcpAsync("db");
+        await scene.Cluster.KnowAsync("db", 1);
+        await agent.Tunnel.DeregisterAsync(1, PortClients.Stop);
+        await Eventually.TrueAsync(() => scene.Cluster[1].Get<AgentHistory>().DepartureOfEndpoint("db") is not null);
+
+        await agent.Tunnel.CloseAsync(TunnelError.None, "it stops");
+
+        foreach (var server in new[] { scene.Cluster[0], scene.Cluster[1] })
+            await server.ShowsAsync("endpoint db", $"reason: +{Outage.Closed}");
+    }
+
+    [Fact]
+    public void Figures_OfSeveralServers_FailSinceTheFirstFailure_WhicheverServerIsAsked()
+    {
+        var early = new EndpointAtNode { Id = "db", Node = "a", State = EndpointState.Failing, FailingSince = DateTimeOffset.UnixEpoch };
+        var late = early with { Node = "b", FailingSince = DateTimeOffset.UnixEpoch.AddMinutes(1) };
+
+        Assert.Equal((early.FailingSince, early.FailingSince), (early.Merge([late]).FailingSince, late.Merge([early]).FailingSince));
     }
 
     [Fact]
