@@ -59,6 +59,10 @@ internal sealed class Fleet : IAsyncDisposable
         running.Stop.Dispose();
     }
 
+    /// <summary>Starts a customer's agent as a process, which the caller owns, with tunnels to one node only.</summary>
+    public Task<AgentProcess> LaunchAsync(string customer, int node, string name) => AgentProcess.StartAsync(
+        Nodes[node].Upstream, $"{customer}-web/{_service!.Port},{customer}-db/tcp://127.0.0.1:{_service.Port}", "--token", _secrets[customer], "--name", name);
+
     /// <summary>Connects a customer by an agent of an older version. The caller owns its tunnel.</summary>
     public Task<TunnelConnection> ConnectOlderAsync(string customer) => OlderAgent.ConnectAsync(
         Nodes[0].Upstream, _secrets[customer], ($"{customer}-web", EndpointProtocol.Http), ($"{customer}-db", EndpointProtocol.Tcp));

@@ -105,6 +105,31 @@ public sealed class PageListsTests(Browser browser)
     }
 
     [Fact]
+    public async Task Search_FindsAnOfflineCustomerByItsRow_AndAGroupsLinkListsItsMembersInstead()
+    {
+        await using var fleet = await Fleet.StartAsync(nodes: 1, records: 8, agents: 3, hasPublicAddresses: true);
+        var lost = Fleet.NameOf(1);
+        await fleet.StopAsync(lost);
+        await using var page = await browser.OpenAsync(fleet.Nodes[0].Admin);
+
+        foreach (var shown in (string[])["203.0.113.40", $"gateway.{lost}"])
+        {
+            await page.Page.FillAsync("#search", shown);
+            await page.ShowsAsync($"#customers tbody tr[data-state=offline]:only-child:has-text('{lost}')", Patience);
+
+            await page.Page.ClickAsync("#problem-list a:text-is('5 customers')");
+
+            await page.ShowsAsync("#customers tbody tr:nth-child(5):last-child", Patience);
+            var names = await page.Page.Locator("#customers td.name a.link").AllInnerTextsAsync();
+            Assert.Equal(Enumerable.Range(3, 5).Select(Fleet.NameOf).Order(), names.Order());
+            Assert.Empty(await page.Page.InputValueAsync("#search"));
+            await page.Page.SelectOptionAsync("#customer-cause", "");
+        }
+
+        page.AssertIsClean();
+    }
+
+    [Fact]
     public async Task Reason_OnALaptop_IsShownInFull()
     {
         await using var pico = await Deployment.StartAsync("orders/9");
@@ -127,6 +152,7 @@ public sealed class PageListsTests(Browser browser)
         await fleet.Nodes[1].Process.KillAsync();
 
         await page.ShowsAsync("#problems-title:text-is('No status from the server')", Patience);
+        await page.ShowsAsync("#problem:text-is('Server pico-1 is not running. Choose another one at the top.')", Patience);
         Assert.NotEqual("Live", await page.Page.InnerTextAsync("#connection"));
         await page.Page.SelectOptionAsync("#node", new SelectOptionValue { Index = 0 });
         await page.ShowsAsync("body:has(#connection[data-state=live]) #problem-list li:has-text('pico-1') .sub:text-is('server')", Patience);

@@ -52,9 +52,37 @@ public sealed class SignInPageTests(Browser browser)
         }
     }
 
+    [Fact]
+    public async Task Token_IsRefusedInASentence_IsAcceptedWithItsScheme_AndOnceForgottenOpensNoDetails()
+    {
+        using var folder = new TempFolder();
+        using var issuer = new TokenIssuer("key-1");
+        await using var pico = await Deployment.StartAsync("orders/9", ["--admin.auth.jwks-file", folder.Write("keys.json", TokenIssuer.Jwks(issuer))]);
+        await using var page = await browser.OpenAsync(pico.Server.Admin, expected: "401");
+        await page.Page.FillAsync("#token", "nonsense");
+        await page.Page.Keyboard.PressAsync("Enter");
+        await page.ShowsAsync("#sign-in[open] #sign-in-refusal", Patience);
+        Assert.Matches(@"^The server refused the token: .*[^.]\.$", await page.Page.InnerTextAsync("#sign-in-refusal"));
+
+        await page.Page.FillAsync("#token", $"Bearer {issuer.Mint(TimeSpan.FromMinutes(10), "*")}");
+        await page.Page.Keyboard.PressAsync("Enter");
+        await page.Page.ClickAsync("#endpoints a:text-is('orders')");
+        await page.Page.ClickAsync("#details-close");
+        await page.Page.ClickAsync("#sign-out");
+        await page.ShowsAsync("#sign-in[open]", Patience);
+
+        // This listener runs after the page's own.
+        await page.Page.EvaluateAsync("() => new Promise((resolve) => { addEventListener('hashchange', () => resolve()); history.back(); })");
+
+        Assert.EndsWith("#/endpoints/orders", await page.Page.EvaluateAsync<string>("location.hash"), StringComparison.Ordinal);
+        Assert.False(await page.Page.IsVisibleAsync("#details"));
+        page.AssertIsClean();
+    }
+
     [Theory]
     [InlineData("text/html", "<h1>Log in</h1>", "The response is not from Pico")]
-    [InlineData("text/event-stream", "event: status\ndata: {}\n\n", "The page cannot show")]
+    [InlineData("application/json", "{}", "The page cannot show")]
+    [InlineData("application/json", "{", "The page cannot show")]
     public async Task Response_ThatThePageCannotRead_IsNamed_UntilAGoodOneComes(string type, string body, string expected)
     {
         await using var server = await ServerProcess.StartAsync();

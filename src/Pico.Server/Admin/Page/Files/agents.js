@@ -1,7 +1,7 @@
 import { make } from "./dom.js";
 import { duration, milliseconds } from "./format.js";
 import { shortNames } from "./names.js";
-import { endpointCount, expiry, headline, hostsOf, lineOf, linkTo, refusalOf, tag, version } from "./parts.js";
+import { dotStateOf, endpointCount, expiry, headline, hostsOf, lineOf, linkTo, refusalOf, silenceOf, tag, version } from "./parts.js";
 import { Table } from "./table.js";
 
 const keyOf = (agent) => `${agent.id} ${agent.customer}`;
@@ -32,9 +32,10 @@ const name = {
   name: "Agent",
   kind: "name",
   cell: (agent) => [
-    headline(agent.state, make("span", { class: "mono", text: agent.name || agent.id }), ...(agent.state === "open" ? [] : [tag(agent.state)])),
+    headline(dotStateOf(agent), make("span", { class: "mono", text: agent.name || agent.id }), ...(agent.state === "open" ? [] : [tag(agent.state)])),
     make("div", { class: "reason mono", text: agent.address }),
     ...hostsOf(agent.tunnels),
+    ...silenceOf(agent),
   ],
 };
 const facts = [
@@ -56,7 +57,7 @@ export const customerAgents = () => new Table("Agents", [name, ...facts], keyOf,
 
 /** The agents of one endpoint. */
 export const endpointAgents = () => new Table("Agents", [
-  { name: "Agent", kind: "mono wrap", cell: (agent) => agent.name || agent.id },
+  { name: "Agent", kind: "mono wrap", cell: (agent) => [agent.name || agent.id, ...silenceOf(agent)] },
   { name: "Runs in", kind: "wrap", cell: originOf },
   { name: "Token subject", kind: "mono wrap", cell: (agent) => agent.tokenSubject || "–" },
   { name: "Address", kind: "mono wrap", cell: (agent) => agent.address },

@@ -60,8 +60,17 @@ function endpointsOf({ name, state, endpoints }) {
   return endpoints.length > mostEndpoints ? [...chips, `+${endpoints.length - mostEndpoints}`] : chips;
 }
 
-function lastSeen({ state, since, lastHeardAt, agents }) {
-  const absence = lastHeardAt ? ago(lastHeardAt) : state === "offline" ? "not seen yet" : "";
-  const note = agents.length ? `${state === "connected" ? "" : "connected "}for ${age(since)}` : absence;
+function noteOf({ state, since, degradedSince, silentSince, lastHeardAt, agents }) {
+  if (silentSince ?? lastHeardAt)
+    return ago(silentSince ?? lastHeardAt);
+  if (degradedSince)
+    return `for ${age(degradedSince)}`;
+  if (agents.length)
+    return `${state === "connected" ? "" : "connected "}for ${age(since)}`;
+  return state === "offline" ? "not seen yet" : "";
+}
+
+function lastSeen(customer) {
+  const [{ state }, note] = [customer, noteOf(customer)];
   return [make("div", { class: "line", "data-state": state }, dot(), state[0].toUpperCase() + state.slice(1)), make("div", { class: "sub" }, note)];
 }

@@ -4,27 +4,27 @@ import { find, make, setChildren, setText } from "./dom.js";
 import { reasonOf } from "./endpoints.js";
 import { Events } from "./events.js";
 import { bytes, milliseconds, number, rate, share } from "./format.js";
-import { follow, poll } from "./live.js";
-import { age, ago, expiry, explained, headline, linkTo, loadCodes, tag } from "./parts.js";
+import { poll, stop } from "./live.js";
+import { age, ago, expiry, explained, headline, linkTo, tag } from "./parts.js";
 import { Table } from "./table.js";
 
 const mostRows = 200;
 const mostEvents = 8;
+const ofTables = { period: 3000 }; // for these, the server asks all others for their tunnels, events or connections
 
 /** One customer, endpoint or error code in a dialog, which follows it while it is open. `pathOf(path, query)` adds the chosen node. */
 export class Details {
   #dialog = find("details");
   #body = find("details-body");
   #pathOf;
-  #ends = [];
-  #redraw = () => {};
+  #isFollowing = false;
 
   constructor(pathOf, onClosed) {
     this.#pathOf = pathOf;
     find("details-close").addEventListener("click", () => this.#dialog.close());
     // The event comes late: by then the dialog may show the next thing.
     this.#dialog.addEventListener("close", () => {
-      if (this.#dialog.open || this.#ends.length === 0)
+      if (this.#dialog.open || !this.#isFollowing)
         return;
       this.#stop();
       onClosed();
@@ -40,7 +40,13 @@ export class Details {
     this.#say("Loading");
     if (!this.#dialog.open)
       this.#dialog.showModal();
-    this.#ends = list === "customers" ? this.#customer(name) : list === "endpoints" ? this.#endpoint(name) : this.#code(name);
+    this.#isFollowing = true;
+    if (list === "customers")
+      this.#customer(name);
+    else if (list === "endpoints")
+      this.#endpoint(name);
+    else
+      this.#code(name);
   }
 
   close() {
@@ -48,37 +54,25 @@ export class Details {
     this.#dialog.close();
   }
 
-  /** Ages grow although the server has nothing new to say. */
-  redraw() {
-    this.#redraw();
-  }
-
   #stop() {
-    for (const end of this.#ends.splice(0))
-      end();
-    this.#redraw = () => {};
+    this.#isFollowing = false;
+    stop("details");
   }
 
   #say(text) {
-    this.#redraw = () => {};
-    this.#body.replaceChildren(make("p", { class: "empty", text }));
+    setChildren(this.#body, make("p", { class: "empty", text }));
   }
 
-  // A browser opens six connections to a node, so only the subject itself gets a stream.
+  // `show` returns false if the subject does not exist.
   #follow(path, parts, show, agents, query) {
     const events = new Events(make("ol", { class: "events", "aria-label": "Recent events" }));
-    const fail = (problem) => this.#say(problem.detail ?? problem.message);
     const draw = (data) => {
-      if (!parts[0].isConnected)
+      if (show(data) !== false && !parts[0].isConnected)
         this.#body.replaceChildren(...parts, events.element);
-      this.#redraw = () => show(data);
-      show(data);
     };
-    return [
-      follow(path, { message: (name, data) => (name === "status" ? draw(data) : fail(data)), problem: fail }),
-      poll(`status/agents?${new URLSearchParams({ ...query, limit: mostRows })}`, (page) => agents.update(page.items)),
-      poll(`status/events?${new URLSearchParams({ ...query, limit: mostEvents })}`, (page) => events.update(page.items)),
-    ];
+    poll("details", path, draw, { refused: (problem) => this.#say(problem.message) });
+    poll("details/agents", `status/agents?${new URLSearchParams({ ...query, limit: mostRows })}`, (page) => agents.update(page.items), ofTables);
+    poll("details/events", `status/events?${new URLSearchParams({ ...query, limit: mostEvents })}`, (page) => events.update(page.items), ofTables);
   }
 
   #customer(name) {
@@ -87,7 +81,7 @@ export class Details {
     const show = ({ items: [customer] }) => {
       if (!customer) {
         this.#say(`Customer ${name} not found.`);
-        return;
+        return false;
       }
 
       setFigures(figures, customerFigures(customer));
@@ -96,10 +90,8 @@ export class Details {
     const query = { customer: name };
     const connections = new CustomerConnections(name);
     const parts = [figures, endpoints.element, agents.element, ...connections.elements];
-    return [
-      ...this.#follow(`status/customers?${new URLSearchParams(query)}`, parts, show, agents, query),
-      poll(connections.path, (page) => connections.update(page)),
-    ];
+    this.#follow(`status/customers?${new URLSearchParams(query)}`, parts, show, agents, query);
+    poll("details/connections", connections.path, (page) => connections.update(page), ofTables);
   }
 
   #endpoint(id) {
@@ -115,24 +107,20 @@ export class Details {
       upstreams.update(endpoint.upstreams.slice(0, mostRows).map((upstream, place) => ({ ...upstream, place })));
     };
     const parts = [figures, ...[nodes, agents, settings, upstreams].map((table) => table.element)];
-    return this.#follow(this.#pathOf(`status/endpoints/${encodeURIComponent(id)}`), parts, show, agents, { endpoint: id });
+    this.#follow(this.#pathOf(`status/endpoints/${encodeURIComponent(id)}`), parts, show, agents, { endpoint: id });
   }
 
   #code(name) {
-    let isOver = false;
-    loadCodes().then((codes) => {
-      const code = codes.get(name);
-      if (isOver)
-        return;
+    poll("details", "status/codes", ({ items }) => {
+      const code = items.find((item) => item.code === name);
       if (!code) {
         this.#say(`Unknown error code ${name}.`);
         return;
       }
 
-      this.#body.replaceChildren(make("div", { class: "prose" }, make("h3", { text: `${code.status}: ${code.title}` }), make("p", { text: code.detail }),
+      setChildren(this.#body, make("div", { class: "prose" }, make("h3", { text: `${code.status}: ${code.title}` }), make("p", { text: code.detail }),
         make("p", { class: "muted", text: `For details, see runbook.md#${name}. Run "pico status check ID" to find the failing step.` })));
-    }, (error) => isOver || this.#say(error.message));
-    return [() => (isOver = true)];
+    });
   }
 }
 
@@ -152,11 +140,15 @@ function setFigures(list, figures) {
 const departure = (last) => last && [`${last.agent} (${last.software}) at ${last.address}, `, ago(last.silentSince ?? last.at)];
 
 function customerFigures(customer) {
-  const { since, lastHeardAt, lastRefusal: refusal, agents } = customer;
+  const { since, lastRefusal: refusal, agents } = customer;
+  const lastHeardAt = customer.silentSince ?? customer.lastHeardAt;
   const from = refusal && [`From ${refusal.address}, `, ago(refusal.at)];
   return [
     ["State", headline(customer.state, customer.state)],
-    agents.length ? ["Connected for", age(since)] : ["Last seen", lastHeardAt ? ago(lastHeardAt) : customer.state === "offline" && "not yet"],
+    agents.length && !lastHeardAt
+      ? ["Connected for", age(since)]
+      : ["Last seen", lastHeardAt ? ago(lastHeardAt) : customer.state === "offline" && "not yet"],
+    ["Degraded for", !lastHeardAt && customer.degradedSince && age(customer.degradedSince)],
     ["Requests/s", rate(customer.requestsPerSecond)], ["Errors", share(customer.errorsPerSecond, customer.requestsPerSecond)],
     ["Secret", customer.expiresAt ? expiry(customer.expiresAt) : "no expiry"],
     ["Received", bytes(customer.bytesReceived ?? 0)], ["Sent", bytes(customer.bytesSent ?? 0)], ["Connections", number(customer.connections ?? 0)],
@@ -183,7 +175,6 @@ function endpointFigures(endpoint) {
     ["Clusters", endpoint.clusters?.map(servingCluster).join(", "), true],
     ["Why", reason && explained(reason), true], ["Last agent", departure(endpoint.outage?.lastSeen), true],
     ["Agent's reason", endpoint.overloadReason, true],
-    ["Service", !endpoint.reason?.endsWith(endpoint.serviceError) && endpoint.serviceError, true],
     ...(endpoint.warnings ?? []).map((warning) => ["Warning", warning.reason, true]),
   ];
 }

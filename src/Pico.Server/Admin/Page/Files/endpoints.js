@@ -125,7 +125,8 @@ export function reasonOf(endpoint) {
   if (endpoint.outage)
     return endpoint.outage.wasServed ? `For ${age(endpoint.outage.since)}. ${endpoint.reason}` : endpoint.reason;
   const left = endpoint.upstreams.filter((u) => u.state !== "open").length;
-  const why = endpoint.reason ?? (left ? `${number(left)} of ${number(endpoint.upstreams.length)} upstreams excluded` : "");
-  const since = endpoint.failingSince && !endpoint.isServiceErrorStale ? `for ${age(endpoint.failingSince)}` : "";
-  return [since ? why.replace(/\.$/, "") : why, since].filter(Boolean).join(", ");
+  const reason = endpoint.reason ?? (left ? `${number(left)} of ${number(endpoint.upstreams.length)} upstreams excluded` : "");
+  const why = endpoint.serviceError && !reason.endsWith(endpoint.serviceError) ? `${reason}. ${endpoint.serviceError}` : reason;
+  const began = endpoint.silentSince ?? (endpoint.isServiceErrorStale ? null : endpoint.failingSince);
+  return began ? [why.replace(/\.$/, ""), `for ${age(began)}`].filter(Boolean).join(", ") : why;
 }

@@ -1,8 +1,13 @@
-// The Admin API as streams. Not by EventSource: that cannot send a token.
+// The Admin API, polled. A browser opens six connections to a server for all of its windows together, so the page holds none open.
 
 const tokenName = "pico.token";
-const silence = 25_000; // the node says something every 15 s
-const refresh = 3000;
+const second = 1000;
+const longestPause = 3 * second;
+const patience = 5 * second; // with the longest pause, what counts as live is at most 8 s old
+const deadline = 20 * second; // a slow answer still counts, but a dead connection must be given up
+
+const views = new Map();
+let onChange = () => {};
 
 export const token = {
   get: () => sessionStorage.getItem(tokenName),
@@ -23,80 +28,88 @@ export class Problem extends Error {
 const hidden = /(?![\u200c\u200d\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 const parse = (json) => JSON.parse(json, (_, value) => (typeof value === "string" ? value.replace(hidden, "?") : value));
 
-// The server may answer these otherwise the next time.
-const mayRetry = ({ status }) => status >= 500 || status === 408 || status === 429;
-
 /** Gets JSON. Throws Problem. */
-export async function get(path, signal) {
-  return parse(await (await request(path, "application/json", signal)).text());
+export async function get(path, ended = new AbortController().signal) {
+  try {
+    return parse(await (await request(path, AbortSignal.any([ended, AbortSignal.timeout(deadline)]))).text());
+  } catch (error) {
+    throw error instanceof Problem ? error : error instanceof SyntaxError ? unreadable(error) : noAnswer();
+  }
+}
+
+/** Calls `listener(views)` when a view's freshness may have changed. A view has a `name`, `isWaiting`, and a `problem` while it fails. */
+export function watchViews(listener) {
+  onChange = () => listener([...views.values()]);
 }
 
 /**
- * Follows a path until the function that it gives is called: `handlers.message(name, data)` for each message, `handlers.lost()` when it breaks,
- * `handlers.problem(problem)` for what the node refuses. It connects again, for ever, after a growing, random pause, unless the request itself is wrong.
+ * Keeps a view up to date, whatever fails, until it is stopped or another one takes its name. `show(data)` gets each answer.
+ * `options.refused(problem)` shows a 400 or 404 in the place of the data. `options.period` is the least time between two requests.
+ * A hidden page asks only every `options.hiddenPeriod`, or not at all.
  */
-export function follow(path, handlers) {
-  const end = new AbortController();
-  run(path, handlers, end.signal);
-  return () => end.abort();
+export function poll(name, path, show, options = {}) {
+  views.get(name)?.end.abort();
+  const view = { name, isWaiting: true, problem: null, end: new AbortController() };
+  views.set(name, view);
+  onChange();
+  run(view, path, show, options);
 }
 
-/** Gets a path every few seconds, until the function that it gives is called. After a failure, what was shown stays. */
-export function poll(path, show) {
-  const end = new AbortController();
-  (async () => {
-    while (!end.signal.aborted) {
-      await get(path, AbortSignal.any([end.signal, AbortSignal.timeout(silence)])).then(show, () => {});
-      await pause(refresh, end.signal);
-    }
-  })();
-  return () => end.abort();
+/** Stops the views whose names begin with `prefix`. */
+export function stop(prefix = "") {
+  for (const view of [...views.values()].filter(({ name }) => name.startsWith(prefix))) {
+    view.end.abort();
+    views.delete(view.name);
+  }
+
+  onChange();
 }
 
-async function run(path, handlers, ended) {
-  for (let failures = 0; !ended.aborted; failures++) {
-    const attempt = new AbortController();
-    const stop = () => attempt.abort();
-    ended.addEventListener("abort", stop);
-    let watch = setTimeout(stop, silence);
-    try {
-      const response = await request(path, "text/event-stream", attempt.signal);
-      for await (const message of read(response.body)) {
-        clearTimeout(watch);
-        watch = setTimeout(stop, silence);
-        failures = 0;
-        if (message.data && !ended.aborted)
-          deliver(message, handlers);
-      }
-    } catch (error) {
-      if (ended.aborted)
-        return;
-      if (error instanceof Problem) {
-        handlers.problem?.(error);
-        if (!mayRetry(error))
-          return;
-      }
-    } finally {
-      clearTimeout(watch);
-      ended.removeEventListener("abort", stop);
-    }
+async function run(view, path, show, { refused, period = second, hiddenPeriod }) {
+  const ended = view.end.signal;
+  const report = (change) => ended.aborted || onChange(Object.assign(view, change));
+  while (!ended.aborted) {
+    const began = performance.now();
+    const late = setTimeout(() => report({ problem: noAnswer() }), patience);
+    const problem = await refresh(path, show, refused, ended);
+    clearTimeout(late);
+    report({ isWaiting: false, problem });
 
-    if (ended.aborted)
-      return;
-    handlers.lost?.();
-    await pause(Math.min(500 * 2 ** Math.min(failures, 5), 10_000) * (0.5 + Math.random() / 2), ended);
+    // An expensive answer is asked for less often. All views and windows ask on the full second, so the server queries its peers once for them.
+    const wait = Math.min(Math.max(period, 20 * (performance.now() - began)), longestPause);
+    await pause(Math.ceil(wait / second) * second - (Date.now() % second), ended);
+    if (document.hidden) {
+      report({ isWaiting: true });
+      await pause(hiddenPeriod, ended);
+    }
   }
 }
 
-// Any other exception in a stream passes for a lost connection.
-function deliver({ name, data }, handlers) {
+// Returns the problem that has left the view as it was; null if the view is up to date.
+async function refresh(path, show, refused, ended) {
   try {
-    handlers.message(name, parse(data));
+    const data = await get(path, ended);
+    ended.throwIfAborted();
+    show(data);
   } catch (error) {
-    reportError(error);
-    throw new Problem(500, "", `The page cannot show the server's response. Reload it if the server was upgraded. (${error.message})`);
+    if (ended.aborted)
+      return null;
+    if (!(error instanceof Problem)) {
+      reportError(error);
+      return unreadable(error);
+    }
+
+    if (!refused || ![400, 404].includes(error.status))
+      return error;
+    refused(error);
   }
+
+  return null;
 }
+
+const noAnswer = () => new Problem(0, "", "The server does not respond.");
+
+const unreadable = (error) => new Problem(500, "", `The page cannot show the server's response. Reload it if the server was upgraded. (${error.message})`);
 
 // A header cannot hold every character, and fetch reports that as it does a lost connection.
 function authorization() {
@@ -108,7 +121,8 @@ function authorization() {
   return `Bearer ${value}`;
 }
 
-async function request(path, accept, signal) {
+async function request(path, signal) {
+  const accept = "application/json";
   const hasToken = token.get() !== null;
   const headers = hasToken ? { accept, authorization: authorization() } : { accept };
   const response = await fetch(path, { headers, signal, cache: "no-store", credentials: "same-origin" });
@@ -120,38 +134,16 @@ async function request(path, accept, signal) {
   if (response.status === 431 && hasToken)
     throw new Problem(401, "", "The token is too long.");
   const problem = await response.json().catch(() => ({}));
-  throw new Problem(response.status, problem.code ?? "", problem.detail ?? `The server returned status ${response.status}.`);
+  const detail = problem.detail ?? `The server returned status ${response.status}.`;
+  throw new Problem(response.status, problem.code ?? "", response.status === 401 ? `The server refused the token: ${detail.replace(/\.?$/, ".")}` : detail);
 }
 
-/** The messages of a stream (HTML Living Standard, section 9.2.6); comments are messages without data. */
-async function* read(body) {
-  let rest = "";
-  const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-  while (true) {
-    const { value, done } = await reader.read();
-    if (done)
-      return;
-    const blocks = (rest + value).split("\n\n");
-    rest = blocks.pop();
-    for (const block of blocks) {
-      const message = { name: "message", data: "" };
-      for (const line of block.split("\n")) {
-        const colon = line.indexOf(": ");
-        const field = line.slice(0, colon);
-        if (field === "event")
-          message.name = line.slice(colon + 2);
-        else if (field === "data")
-          message.data += line.slice(colon + 2);
-      }
-
-      yield message;
-    }
-  }
-}
-
+// Ends early when the page becomes visible. Without `milliseconds`, it ends only then.
 function pause(milliseconds, ended) {
-  return new Promise((resolve) => {
-    const timer = setTimeout(resolve, milliseconds);
-    ended.addEventListener("abort", () => { clearTimeout(timer); resolve(); }, { once: true });
-  });
+  const over = new AbortController();
+  const signal = AbortSignal.any([ended, over.signal]);
+  const timer = milliseconds === undefined ? 0 : setTimeout(() => over.abort(), milliseconds);
+  document.addEventListener("visibilitychange", () => document.hidden || over.abort(), { signal });
+  const aborted = signal.aborted ? Promise.resolve() : new Promise((resolve) => signal.addEventListener("abort", resolve));
+  return aborted.then(() => clearTimeout(timer));
 }

@@ -1,11 +1,11 @@
-// The page: what it follows, and who shows it.
+// The page: what it polls, and who shows it.
 //
 //   /status ─▶ problems, totals, nodes, endpoints             (again when search, filter, sort or page change)
 //   /status/clusters, /customers, /agents, /tunnels ─▶ a tab  (while it is shown)
 //   /status/events ─▶ events
 //
 // The URL says what is shown: #/customers, #/customers/acme, #/endpoints/acme-db, #/agents, #/tunnels, #/codes/upstream_timeout.
-// #/clusters/store-17 shows only that workload cluster, and #/agents/store-17 its agents.
+// #/clusters/store-17 shows only that workload cluster, and #/agents/store-17 its agents. #/customers?state=offline&cause=departed sets a list's filters.
 
 import { agentTable } from "./agents.js";
 import { Cluster } from "./cluster.js";
@@ -16,7 +16,7 @@ import { Endpoints } from "./endpoints.js";
 import { Events } from "./events.js";
 import { keepFocus } from "./focus.js";
 import { clock, number } from "./format.js";
-import { follow, token } from "./live.js";
+import { poll, stop, token, watchViews } from "./live.js";
 import { shortNames } from "./names.js";
 import { loadCodes, setClock } from "./parts.js";
 import { Problems, summaryOf } from "./problems.js";
@@ -27,6 +27,7 @@ import { tunnelTable } from "./tunnels.js";
 import { workloadTable } from "./workloads.js";
 
 const patience = 150; // after the last key of a search
+const titlePeriod = 60_000; // a hidden page shows only its title
 const tabs = ["clusters", "customers", "agents", "endpoints", "tunnels"];
 
 startTheme();
@@ -44,7 +45,11 @@ const lists = {
   agents: new PagedTable(find("agents"), agentTable(), { all: "No agent is connected.", filtered: "No matching agents." }, followList),
   tunnels: new PagedTable(find("tunnels"), tunnelTable(), { all: "No agent has a tunnel to this server.", filtered: "No matching tunnels." }, followList),
 };
-const streams = { status: () => {}, list: () => {}, events: () => {} };
+const filterIds = {
+  clusters: { state: "cluster-state" },
+  customers: { state: "customer-state", cause: "customer-cause", selector: "customer-selector" },
+  endpoints: { state: "state", protocol: "protocol" },
+};
 
 let node = ""; // whose own view is shown; empty for the cluster's
 let tab = ""; // empty until the URL or the first status decides
@@ -61,42 +66,29 @@ function pathOf(path, query) {
   return parameters.size ? `${path}?${parameters}` : path;
 }
 
-// Ends the stream of that name, and follows `path` instead if there is one.
-function restart(name, path, show, handlers = {}) {
-  streams[name]();
-  streams[name] = !path ? () => {} : follow(path, {
-    message: (kind, data) => (kind === "status" ? show(data) : showProblem(data.detail)), problem: refuse, ...handlers,
-  });
-}
-
 function followStatus() {
   const query = endpoints.query(search());
   const isFiltered = Boolean(query.search || query.state || query.protocol);
-  const fail = (problem) => {
-    showOutdated("No status");
-    refuse(problem);
-  };
-  restart("status", pathOf("status", { ...query, ...scope() }), null, {
-    message: (kind, data) => (kind === "status" ? showStatus(data, isFiltered) : fail({ message: data.detail })), problem: fail,
-    lost: () => showOutdated("Reconnecting"),
-  });
+  poll("status", pathOf("status", { ...query, ...scope() }), (status) => showStatus(status, isFiltered), { hiddenPeriod: titlePeriod });
 }
 
-// A tab in the background keeps only the stream for its title: all tabs share a browser's six connections to the node.
 function followList() {
   followed = tab || (location.hash ? "" : "customers"); // the likely tab does not wait for the first status
-  const list = document.hidden ? null : lists[followed];
-  const chosen = (name) => (followed === "customers" ? find(`customer-${name}`).value.trim() : "");
-  const state = followed === "clusters" ? find("cluster-state").value : chosen("state");
-  const filters = { search: search(), state, cause: chosen("cause"), selector: chosen("selector") };
-  const path = list && pathOf(`status/${followed}`, { ...list.query(), ...filters, sort: chosen("sort"), node: followed === "tunnels" ? node : "" });
-  // The status clears its own problem with each message, so a wrong selector is told in the list.
-  const problem = (refusal) => (refusal.status === 400 ? list.refuse(refusal.message) : refuse(refusal));
-  restart("list", path, (page) => list.update(page, Object.values(filters).some(Boolean)), { problem });
+  const list = lists[followed];
+  if (!list) {
+    stop("list");
+    return;
+  }
+
+  const chosen = Object.entries(filterIds[followed] ?? {}).map(([name, id]) => [name, find(id).value.trim()]);
+  const filters = { search: search(), ...Object.fromEntries(chosen) };
+  const sort = followed === "customers" ? find("customer-sort").value : "";
+  const path = pathOf(`status/${followed}`, { ...list.query(), ...filters, sort, node: followed === "tunnels" ? node : "" });
+  poll("list", path, (page) => list.update(page, Object.values(filters).some(Boolean)), { refused: (problem) => list.refuse(explain(problem)) });
 }
 
 function followEvents() {
-  restart("events", !document.hidden && pathOf("status/events", { limit: 100, level: find("level").value }), (page) => events.update(page.items));
+  poll("events", pathOf("status/events", { limit: 100, level: find("level").value }), (page) => events.update(page.items));
 }
 
 function followLists() {
@@ -115,12 +107,9 @@ function followAll() {
 function showStatus(status, isFiltered) {
   shownAt = new Date();
   document.body.classList.remove("outdated", "signed-out");
-  showConnection("live", "Live");
   find("sign-out").hidden = !token.get();
-  find("details-outdated").hidden = true;
   setClock(status.at);
   loadCodes().catch(() => {}); // until then codes are plain text
-  showProblem("");
   if (status.cluster) {
     find("tab-clusters").hidden = !status.cluster.workloadClusters && tab !== "clusters";
     setText(find("cluster-count"), number(status.cluster.workloadClusters ?? 0));
@@ -134,8 +123,6 @@ function showStatus(status, isFiltered) {
   for (const view of [problems, totals, cluster])
     view.update(status);
   endpoints.update(status, isFiltered);
-  lists[tab]?.redraw();
-  details.redraw();
   setText(find("endpoint-count"), number(status.totals.endpoints));
   const tunnels = status.nodes.reduce((sum, each) => sum + each.tunnels, 0);
   const listed = status.totals.tunnels;
@@ -153,17 +140,49 @@ function firstTab(summary) {
   return summary?.workloadClusters ? "clusters" : "endpoints";
 }
 
+// "Live" covers every view on the screen.
+function showFreshness(views) {
+  if (needsToken)
+    return;
+  const failed = views.filter((view) => view.problem);
+  const refusal = failed.find(({ problem }) => problem.status === 401 || (problem.status === 403 && token.get() !== null));
+  if (refusal) {
+    askForToken(refusal.problem);
+    return;
+  }
+
+  const ofStatus = failed.find((view) => view.name === "status");
+  const first = ofStatus ?? failed[0];
+  const parts = [...new Set(failed.map((view) => view.name.split("/")[0]))];
+  const text = first ? `${ofStatus ? "" : `Out of date: ${parts.join(", ")}. `}${explain(first.problem)}` : "";
+  for (const id of ["problem", "details-outdated"]) {
+    setText(find(id), text);
+    find(id).hidden = text === "";
+  }
+
+  for (const [name, id] of [["list", "lists"], ["events", "events"], ["details", "details-body"]])
+    find(id).classList.toggle("stale", parts.includes(name));
+  if (ofStatus)
+    showOutdated();
+  if (first)
+    showConnection("lost", "Reconnecting");
+  else if (views.some((view) => view.isWaiting))
+    showConnection("wait", shownAt ? "Updating" : "Connecting");
+  else
+    showConnection("live", "Live");
+}
+
+const explain = ({ code, message }) => (code === "unknown_node" ? `Server ${node} is not running. Choose another one at the top.` : message);
+
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
-function showOutdated(connection) {
-  showConnection("lost", connection);
+function showOutdated() {
   const headline = "No status from the server";
   const note = shownAt ? `The data below is from ${clock(shownAt)} and may be out of date.` : "";
   document.body.classList.add("outdated");
   problems.showUnknown(headline, note);
   totals.showUnknown();
   setText(find("announcer"), headline);
-  setText(find("details-outdated"), `${headline}. ${note}`);
-  find("details-outdated").hidden = false;
+  find("details-outdated").prepend(`${headline}. ${note} `);
   document.title = `(?) Pico ${node}`;
 }
 
@@ -180,25 +199,13 @@ function showConnection(state, text) {
   setText(find("connection-text"), text);
 }
 
-function showProblem(text) {
-  setText(find("problem"), text);
-  find("problem").hidden = text === "";
-}
-
-function refuse(problem) {
-  const isOfToken = problem.status === 401 || (problem.status === 403 && token.get() !== null);
-  if (!isOfToken) {
-    showProblem(problem.message);
-    return;
-  }
-
-  for (const name of Object.keys(streams))
-    restart(name, null);
-  details.close();
+function askForToken(problem) {
   needsToken = true;
+  stop();
+  details.close();
   document.body.classList.add("signed-out");
   document.title = "Pico";
-  showProblem("");
+  find("problem").hidden = true;
   showConnection("wait", "Not signed in");
   setText(find("announcer"), "");
   setText(find("sign-in-refusal"), problem.message);
@@ -226,13 +233,17 @@ function showTab(name) {
 
 // Shows what the URL names. A dialog opens over the tab that is shown already.
 function route() {
-  const [, list, name] = location.hash.match(/^#\/([a-z]+)(?:\/([\w.-]+))?$/) ?? [];
+  if (needsToken)
+    return;
+  const [, list, name, filters] = location.hash.match(/^#\/([a-z]+)(?:\/([\w.-]+)|\?(.*))?$/) ?? [];
   const searches = name ? { clusters: `cluster=${name}`, agents: `cluster=${name}` } : {};
   if (tabs.includes(list) && (!name || !tab || searches[list])) {
     showTab(list);
     linkSearch(searches[list] ?? "");
   }
 
+  if (filters !== undefined && filterIds[list])
+    linkFilters(list, new URLSearchParams(filters));
   if (name && ["customers", "endpoints", "codes"].includes(list))
     details.open(list, name);
   else
@@ -249,6 +260,19 @@ function linkSearch(text) {
   followLists();
 }
 
+// The link of a group lists its members, whatever was searched for before. The filters can then change, so the URL does not keep them.
+function linkFilters(list, filters) {
+  for (const [name, id] of Object.entries(filterIds[list])) {
+    find(id).value = filters.get(name) ?? "";
+    find(id).value ||= ""; // not every problem's state or cause is an option
+  }
+
+  find("search").value = "";
+  history.replaceState(null, "", `#/${list}`);
+  followLists();
+  find("lists").focus();
+}
+
 function chooseTab(name) {
   history.pushState(null, "", `#/${name}`);
   route();
@@ -259,7 +283,7 @@ find("search").addEventListener("input", () => {
   clearTimeout(typing);
   typing = setTimeout(followLists, patience);
 });
-for (const id of ["state", "protocol", "cluster-state", "customer-state", "customer-cause", "customer-selector", "customer-sort"])
+for (const id of [...Object.values(filterIds).flatMap(Object.values), "customer-sort"])
   find(id).addEventListener("change", followLists);
 for (const name of tabs) {
   find(`tab-${name}`).addEventListener("click", () => chooseTab(name));
@@ -286,7 +310,7 @@ find("node").addEventListener("change", () => {
 find("sign-in").addEventListener("close", () => needsToken && find("sign-in").showModal());
 find("sign-in-form").addEventListener("submit", () => {
   needsToken = false;
-  token.set(find("token").value.trim());
+  token.set(find("token").value.trim().replace(/^(authorization:\s*)?bearer\s+/i, ""));
   find("token").value = "";
   followAll();
 });
@@ -300,9 +324,6 @@ find("skip").addEventListener("click", (event) => {
   find("lists").focus();
 });
 addEventListener("hashchange", route);
-document.addEventListener("visibilitychange", () => {
-  followList();
-  followEvents();
-});
 
+watchViews(showFreshness);
 followAll();

@@ -85,6 +85,12 @@ export function hostsOf(tunnels) {
   return hosts ? [make("div", { class: "reason mono", title: "The server's name or address that the agent has dialled", text: `to ${hosts}` })] : [];
 }
 
+/** A line that says for how long an agent or a tunnel has not responded. */
+export const silenceOf = ({ silentSince }) => (silentSince ? [make("div", { class: "reason caution", text: `silent for ${age(silentSince)}` })] : []);
+
+/** The state that an agent's or a tunnel's dot shows. */
+export const dotStateOf = ({ state, silentSince }) => (silentSince ? "silent" : state);
+
 /** A warning if the servers refuse the next token of one of these tunnels. */
 export function refusalOf(tunnels) {
   const refusal = tunnels.find((tunnel) => tunnel.refusedRenewal)?.refusedRenewal;

@@ -11,6 +11,10 @@ const keyOf = ({ kind, name, reason, state, count }) => `${kind} ${name} ${state
 /** True while most agents are cut off, which the other figures show only later. */
 export const isBalancerDown = (cluster) => cluster?.problemGroups[0]?.cause === "balancer_failed";
 
+/** How many endpoints each filter finds. The server's count of failing ones includes those that are unavailable. */
+export const statesOf = ({ endpointsFailing, endpointsUnavailable: unavailable = 0, endpointsDegraded: degraded }) => (
+  { unavailable, failing: endpointsFailing - unavailable, degraded });
+
 /** What is wrong in the cluster, or that nothing is. One node's own view has no such panel. */
 export class Problems {
   #rows = new KeyedList(find("problem-list"), keyOf, rowOf);
@@ -53,6 +57,7 @@ export function summaryOf(cluster, totals) {
     [cluster.workloadClustersOffline, "cluster is offline", "clusters are offline", "cluster", ["offline"]],
     [cluster.workloadClustersInvalid, "cluster is invalid", "clusters are invalid", "cluster", ["invalid"]],
   ].filter(([count]) => count);
+  const { failing, unavailable } = statesOf(totals);
   // The counts of endpoints include those of offline clusters, which are no problems of their own.
   const groups = ofClusters.concat(cluster.customers || ofClusters.length
     ? [
@@ -61,7 +66,8 @@ export function summaryOf(cluster, totals) {
     ]
     : [
       [cluster.endpointsOffline, "endpoint is offline", "endpoints are offline", "endpoint", ["offline"]],
-      [totals.endpointsFailing, "endpoint is failing", "endpoints are failing", "endpoint", ["failing", "unavailable"]],
+      [unavailable, "endpoint is unavailable", "endpoints are unavailable", "endpoint", ["unavailable"]],
+      [failing, "endpoint is failing", "endpoints are failing", "endpoint", ["failing"]],
     ]).filter(([count]) => count);
   const isNamed = (problem) => groups.some(([, , , kind, states]) => problem.kind.startsWith(kind) && states.includes(problem.state));
   // The list has only the first problems, and one of them can stand for many customers. So each of these two counts can be too low.
@@ -73,10 +79,11 @@ export function summaryOf(cluster, totals) {
   return [...parts, others && counted(others, `${more}item needs attention`, `${more}items need attention`)].filter(Boolean).join(", ");
 }
 
-function nameOf({ kind, name }) {
+function nameOf({ kind, name, state, cause }) {
   if (lists[kind])
     return linkTo(lists[kind], name);
-  return groupLists.includes(kind) ? make("a", { class: "link", href: `#/${kind}`, text: name }) : make("span", { class: "link", text: name });
+  const href = `#/${kind}?${new URLSearchParams({ state, cause: cause ?? "" })}`;
+  return groupLists.includes(kind) ? make("a", { class: "link", href, text: name }) : make("span", { class: "link", text: name });
 }
 
 function rowOf() {

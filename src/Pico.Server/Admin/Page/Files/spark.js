@@ -1,8 +1,8 @@
 import { makeSvg, setAttribute } from "./dom.js";
 
-const length = 60; // the node says figures twice a second
+const length = 60; // the page gets figures about once a second
 
-/** A small line of the last half minute's figures. It says nothing that a text beside it does not say. */
+/** A small line of the last minute's figures. It says nothing that a text beside it does not say. */
 export class Spark {
   #values = [];
   #line = makeSvg("polyline");

@@ -27,7 +27,6 @@ export class PagedTable {
   #texts;
   #empty = make("p", { class: "empty", text: "Waiting for the server" });
   #missing = make("p", { class: "missing", hidden: "" });
-  #page = null;
 
   constructor(parent, table, empty, onTurn) {
     this.#table = table;
@@ -45,8 +44,7 @@ export class PagedTable {
   }
 
   update(page, isFiltered) {
-    this.#page = page;
-    this.redraw();
+    this.#table.update(page.items);
     this.#empty.hidden = page.items.length > 0;
     setText(this.#empty, isFiltered ? this.#texts.filtered : this.#texts.all);
     this.#missing.hidden = !page.unanswered?.length;
@@ -58,12 +56,6 @@ export class PagedTable {
   refuse(text) {
     this.update({ items: [], total: 0, continue: null }, true);
     setText(this.#empty, text);
-  }
-
-  /** Ages grow although the server has nothing new to say. */
-  redraw() {
-    if (this.#page)
-      this.#table.update(this.#page.items);
   }
 }
 

@@ -1,7 +1,7 @@
 import { find, make, setAttribute, setText } from "./dom.js";
 import { counted, number, rate, share } from "./format.js";
 import { shortNames } from "./names.js";
-import { isBalancerDown } from "./problems.js";
+import { isBalancerDown, statesOf } from "./problems.js";
 import { Spark } from "./spark.js";
 
 const listOf = (counts) => Object.entries(counts).filter(([, count]) => count).map(([state, count]) => `${number(count)} ${state}`).join(", ");
@@ -43,9 +43,9 @@ export class Totals {
     this.#set("rate", rate(totals.requestsPerSecond), `${counted(totals.clientConnections, "client connection", "client connections")}`, totals.requestsPerSecond);
     this.#set("errors", share(totals.errorsPerSecond, totals.requestsPerSecond), `${rate(totals.errorsPerSecond)} per second`, totals.errorsPerSecond,
       totals.errorsPerSecond > totals.requestsPerSecond * 0.01 ? "bad" : "");
-    const [offline, failing, degraded] = [cluster?.endpointsOffline, totals.endpointsFailing, totals.endpointsDegraded];
-    this.#set("endpoints", number(totals.endpoints), listOf({ offline, failing, degraded }) || unlessCutOff("all healthy"), null,
-      offline || failing ? "bad" : degraded ? "warn" : "");
+    const states = { offline: cluster?.endpointsOffline, ...statesOf(totals) };
+    this.#set("endpoints", number(totals.endpoints), listOf(states) || unlessCutOff("all healthy"), null,
+      states.offline || totals.endpointsFailing ? "bad" : states.degraded ? "warn" : "");
     this.#set("flight", number(totals.requestsInFlight), "", totals.requestsInFlight);
     const tunnels = counted(nodes.reduce((sum, n) => sum + n.tunnels, 0), "tunnel", "tunnels");
     const names = shortNames(nodes.map((n) => n.id), 14);

@@ -1,6 +1,6 @@
 import { make } from "./dom.js";
 import { bytes, duration, milliseconds, number } from "./format.js";
-import { endpointCount, expiry, headline, hostsOf, lineOf, refusalOf, tag } from "./parts.js";
+import { dotStateOf, endpointCount, expiry, headline, hostsOf, lineOf, refusalOf, silenceOf, tag } from "./parts.js";
 import { Table } from "./table.js";
 
 const columns = [
@@ -8,9 +8,10 @@ const columns = [
     name: "Agent",
     kind: "name",
     cell: (tunnel) => [
-      headline(tunnel.state, make("span", { class: "mono", title: `${tunnel.agentId} ${tunnel.software}`, text: tunnel.agentName || tunnel.agentId })),
+      headline(dotStateOf(tunnel), make("span", { class: "mono", title: `${tunnel.agentId} ${tunnel.software}`, text: tunnel.agentName || tunnel.agentId })),
       make("div", { class: "reason mono", text: [tunnel.address, tunnel.zone].filter(Boolean).join(" · ") }),
       ...hostsOf([tunnel]),
+      ...silenceOf(tunnel),
     ],
   },
   { name: "State", cell: (tunnel) => tag(tunnel.state) },
