@@ -156,7 +156,7 @@ public sealed class SiteMetricsTests
     [Fact]
     public async Task Series_OfAnItem_AllNameItsCluster_AndThoseOfOtherEndpointsDoNot()
     {
-        await using var scene = await StartAsync(servers: 1, $"{Items}\nnamespaces: {{shop: [catalog]}}");
+        await using var scene = await StartAsync(servers: 1, "endpoints: [{name: web, namespace: shop, public: true}]\nnamespaces: {shop: [catalog]}");
         await scene.ConnectAsync("store", "store-web", "catalog");
         using var client = new HttpClient();
         foreach (var endpoint in (string[])["store-web", "catalog"])
