@@ -14,7 +14,7 @@ public sealed class FirstScreenTests(Browser browser)
     public async Task HealthyCluster_HasNoRedLine_OneCountOfTunnels_AndAListOnAPhone()
     {
         await using var fleet = await Fleet.StartAsync(nodes: 2, records: 5, agents: 5);
-        await using var status = await browser.OpenAsync(fleet.Nodes[0].Admin, width: 1280, expected: "503"); // a starved server asks the page to try again
+        await using var status = await browser.OpenAsync(fleet.Nodes[0].Admin, width: 1280);
         var page = status.Page;
         await status.ShowsAsync("#problems-title:text-is('Everything is healthy')", BackgroundProcess.StartPatience);
         await status.ShowsAsync("#customers tbody tr:first-child[data-state=connected]", BackgroundProcess.StartPatience);

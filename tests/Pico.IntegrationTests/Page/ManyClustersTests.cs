@@ -25,7 +25,7 @@ public sealed class ManyClustersTests(Browser browser, ITestOutputHelper output)
         fleet.Apply(names[^1], jwks: "not a key set");
 
         var admin = fleet.Servers[0].Admin;
-        await using var page = await browser.OpenAsync(admin, width: 1280, height: Height, expected: "503"); // a starved server asks the page to try again
+        await using var page = await browser.OpenAsync(admin, width: 1280, height: Height);
         await ShowsAllAsync();
 
         var row = (await page.Page.Locator("#clusters tbody tr").First.BoundingBoxAsync())!;

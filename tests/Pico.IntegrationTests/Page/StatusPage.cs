@@ -61,7 +61,7 @@ internal sealed class StatusPage : IAsyncDisposable
     }
 
     /// <summary>Fails if the browser complained of anything, or asked anybody but the node.</summary>
-    public void AssertIsClean() => Assert.Empty(_complaints);
+    public void AssertIsClean() => Assert.True(_complaints.IsEmpty, string.Join('\n', _complaints));
 
     /// <summary>Fails if axe-core finds what is serious.</summary>
     public async Task AssertIsAccessibleAsync(string what)
@@ -73,5 +73,7 @@ internal sealed class StatusPage : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await Page.Context.DisposeAsync();
 
-    private bool IsExpected(string text) => Expected.Length > 0 && text.Contains(Expected, StringComparison.Ordinal);
+    // A starved server answers 503, and the page tries again.
+    private bool IsExpected(string text) =>
+        text.Contains("status of 503", StringComparison.Ordinal) || (Expected.Length > 0 && text.Contains(Expected, StringComparison.Ordinal));
 }

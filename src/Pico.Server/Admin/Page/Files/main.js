@@ -163,7 +163,7 @@ function showFreshness(views) {
   for (const [name, id] of [["list", "lists"], ["events", "events"], ["details", "details-body"]])
     find(id).classList.toggle("stale", parts.includes(name));
   if (ofStatus)
-    showOutdated();
+    showOutdated(ofStatus.problem);
   if (first)
     showConnection("lost", "Reconnecting");
   else if (views.some((view) => view.isWaiting))
@@ -175,7 +175,8 @@ function showFreshness(views) {
 const explain = ({ code, message }) => (code === "unknown_node" ? `Server ${node} is not running. Choose another one at the top.` : message);
 
 // Without a fresh status the page must not say that anything is well. The lists stay, in grey, because they are the last that is known.
-function showOutdated() {
+function showOutdated(problem) {
+  find("problem").hidden = problem.status === 0; // without an answer, the headline says it all
   const headline = "No status from the server";
   const note = shownAt ? `The data below is from ${clock(shownAt)} and may be out of date.` : "";
   document.body.classList.add("outdated");
