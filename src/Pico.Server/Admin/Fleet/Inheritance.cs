@@ -32,11 +32,13 @@ internal sealed class Inheritance(
         await InheritAsync();
         await copying;
 
-        async Task CopyAsync()
+        Task CopyAsync() => RetryAsync(async () =>
         {
-            foreach (var report in (await peers.ReportsAsync(stopped)).Answers)
+            var survey = await peers.ReportsAsync(stopped);
+            foreach (var report in survey.Answers)
                 history.Adopt(report);
-        }
+            return survey.Unanswered.Count == 0;
+        });
     }
 
     /// <summary>Calls <paramref name="copy"/> after a loss, at most once a minute. Reports are large, and a large fleet has losses all the time.</summary>
@@ -58,8 +60,13 @@ internal sealed class Inheritance(
         if (expectations.Refresh().Count == 0 && !clusters.Exist)
             return;
 
-        // Retry, because a peer refuses the link until gossip has brought it this node's certificate.
-        for (var attempt = 1; !await AdoptAsync() && attempt < MaxAttempts && !lifecycle.IsDraining; attempt++)
+        await RetryAsync(AdoptAsync);
+    }
+
+    // A peer can be busy, and it refuses the link until gossip has brought it this node's certificate.
+    private async Task RetryAsync(Func<Task<bool>> tryCopy)
+    {
+        for (var attempt = 1; !await tryCopy() && attempt < MaxAttempts && !lifecycle.IsDraining; attempt++)
             await Task.Delay(RetryDelay, time);
     }
 
