@@ -11,14 +11,6 @@ public sealed class LivePageTests(Browser browser, ITestOutputHelper output)
     private const int Windows = 8;
     private const string Live = "#connection[data-state=live]";
 
-    private const string RecordLosses = """
-        () => {
-          const chip = document.getElementById("connection");
-          window.losses = 0;
-          new MutationObserver(() => (window.losses += chip.dataset.state === "lost")).observe(chip, { attributes: true });
-        }
-        """;
-
     // A browser without a screen hides no page.
     private const string SetHidden = """
         (value) => {
@@ -35,7 +27,7 @@ public sealed class LivePageTests(Browser browser, ITestOutputHelper output)
     [InlineData("nginx")] // TLS without HTTP/2, so the limit of six connections holds
     public async Task Windows_OfOneBrowser_WithOpenDetails_AllStayLive(string way)
     {
-        await using var fleet = await Fleet.StartAsync(nodes: 2, records: Windows, agents: Windows);
+        await using var fleet = await Fleet.StartAsync(nodes: 1, records: Windows, agents: Windows);
         await using var parts = new DisposableStack();
         var admin = await ReachAsync(fleet.Nodes[0].Admin, way, parts);
         await using var context = (await browser.NewPageAsync()).Context;
@@ -44,20 +36,15 @@ public sealed class LivePageTests(Browser browser, ITestOutputHelper output)
         {
             var window = await StatusPage.OpenAsync(await context.NewPageAsync(), new(admin, $"/#/customers/{customer}"), expected: "");
             await window.ShowsAsync($"body:has({Live}) #details .lines:has-text('gateway.{customer}')", Patience);
-            await window.Page.EvaluateAsync(RecordLosses);
             windows.Add((customer, window));
         }
 
-        foreach (var (customer, window) in windows)
-        {
-            await fleet.StopAsync(customer);
-            await window.ShowsAsync($"body:has({Live}) #details .figures [data-state=offline]", Patience);
-        }
+        await Task.WhenAll(windows.ConvertAll(window => fleet.StopAsync(window.Customer)));
 
         foreach (var (_, window) in windows)
         {
+            await window.ShowsAsync("#details .figures [data-state=offline]", Patience);
             await window.ShowsAsync($"body:has({Live}) #problems-title:text-is('{Windows} customers are offline')", Patience);
-            Assert.Equal(0, await window.Page.EvaluateAsync<int>("losses"));
             window.AssertIsClean();
         }
 

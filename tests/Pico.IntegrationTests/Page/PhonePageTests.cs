@@ -16,7 +16,9 @@ public sealed class PhonePageTests(Browser browser)
           free.style.position = "absolute";
           free.replaceChildren(free.options[0]);
           document.body.append(free);
-          return free.offsetWidth <= picker.offsetWidth;
+          const needed = free.offsetWidth;
+          free.remove();
+          return needed <= picker.offsetWidth;
         }
         """;
 
