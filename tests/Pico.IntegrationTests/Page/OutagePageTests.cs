@@ -78,7 +78,8 @@ public sealed class OutagePageTests(Browser browser)
     {
         var gossip = Ports.Free();
         await using var first = await ServerProcess.StartAsync(StatusPageTests.Options("first", gossip, gossip));
-        await using var second = await ServerProcess.StartAsync([.. StatusPageTests.Options("second", Ports.Free(), gossip), "--upstream.resume-timeout", "2s"]);
+        await using var second = await ServerProcess.StartAsync(
+            [.. StatusPageTests.Options("second", Ports.Free(), gossip), "--upstream.resume-timeout", "2s"]);
         await using var agent = await AgentProcess.StartAsync(second.Upstream, "orders/9", "--name", "shop");
         await using var page = await browser.OpenAsync(new(first.Admin, "/#/endpoints/orders"));
         await page.ShowsAsync("#details .figures [data-state=healthy]", Patience);
