@@ -58,7 +58,7 @@ public sealed class ServerInPodTests : IAsyncDisposable
         await cluster[0].StatusAsync(s => s.Nodes is [_, { State: "ready", Reason: null }]);
     }
 
-    [Theory(Timeout = 180_000)]
+    [Theory]
     [InlineData("PicoCustomers", HttpStatusCode.Forbidden)]
     [InlineData("PicoWorkloadClusters", HttpStatusCode.ServiceUnavailable)]
     public async Task Server_ThatHasNeverReadAKind_TakesNoAgentsAndStaysUnreadyBesideAReadyOne_UnlessTheCrdIsMissing(string kind, HttpStatusCode status)

@@ -1,7 +1,6 @@
 using k8s;
 using k8s.Models;
 using Microsoft.Extensions.Logging;
-using Pico.Kubernetes.AgentPods;
 using Pico.Kubernetes.Cache;
 using Pico.Kubernetes.Resources;
 using Pico.Kubernetes.Resources.Client;
