@@ -26,7 +26,8 @@ public sealed class LostProtectionTests(PicoRelease pico)
     [InlineData("helm3")]
     public async Task Upgrade_WithoutTheFilesOfTokensAndRevocations_FailsUnlessItsRevisionIsNamed_AlsoFromTheLastRelease(string program)
     {
-        const string Loss = "refused: the proxy port's token authentication, globex from auth.agents.revoked";
+        const string Loss = "refused: the proxy port's token authentication, example.com from proxy.base-domain, globex from auth.agents.revoked";
+        const string OtherKeys = "--set=server.config.proxy.auth.jwks-url=https://example.com/keys,server.config.proxy.base-domain=example.com";
         using var folder = new TempFolder();
         var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
         var revoked = $"--values={folder.Write("revoked.yaml", Page.Yaml("docs/security.md", "revoked.yaml"))}";
@@ -39,7 +40,7 @@ public sealed class LostProtectionTests(PicoRelease pico)
         Assert.Contains("clients.pub", await ReadAsync(scene, "pico-server"), StringComparison.Ordinal);
         Assert.Contains("globex", await ReadAsync(scene, "pico-revoked"), StringComparison.Ordinal);
 
-        Assert.Equal("", await FindLossAsync(release, "--set=server.config.proxy.auth.jwks-url=https://example.com/keys", revoked)); // 2
+        Assert.Equal("", await FindLossAsync(release, OtherKeys, revoked)); // 2
         Assert.Equal("", await FindLossAsync(release, "--reuse-values")); // 3
         Assert.Equal(Loss, await FindLossAsync(release, "--set=allowLessProtection=3"));
         var consent = Helm.FindConsent(await release.UpgradeAsync(SmallRelease.NoPods));
