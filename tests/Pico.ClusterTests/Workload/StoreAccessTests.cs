@@ -8,6 +8,7 @@ namespace Pico.ClusterTests.Workload;
 [Collection(nameof(Alone))]
 [RunsLast(3)]
 [Trait("Needs", "SecondCluster")]
+[TestMethodOrderer(typeof(TestOrder))]
 public sealed class StoreAccessTests(WorkloadScene scene) : IClassFixture<WorkloadScene>
 {
     // This network is for documentation, so no client is in it.
@@ -41,6 +42,30 @@ public sealed class StoreAccessTests(WorkloadScene scene) : IClassFixture<Worklo
         await UntilAllAnswerAsync("edge-service", HttpStatusCode.OK);
 
         Assert.Equal(agent, $"{Assert.Single(await scene.Workload.ListAsync(Shop, Agents))["metadata"]!["uid"]}");
+        await scene.Workload.RunAsync("delete", "quota", "full", "--namespace", Shop);
+    }
+
+    [Fact]
+    [RunsLast(1)]
+    public async Task Store_ThatUninstallsAndInstallsPico_KeepsItsPodProtected_AndServesAgainByItself()
+    {
+        await scene.StartWithEndpointsAsync();
+        await scene.Workload.ApplyAsync(Shop, Manifests.Endpoint("guard", "edge-web", "web") + Closed);
+        await UntilAllAnswerAsync("edge-web", HttpStatusCode.Forbidden);
+
+        await scene.RunAsync($"{WorkloadHelm} uninstall pico --wait");
+        // A changed annotation makes the kubelet refresh the pod's volumes at once.
+        await scene.Workload.RunAsync("annotate", "pods", "--selector=app=web", "refresh=now", "--namespace", Shop);
+        await UntilAllAnswerAsync("catalog", HttpStatusCode.BadGateway);
+        await UntilAllAnswerAsync("edge-service", HttpStatusCode.BadGateway);
+        await UntilAllAnswerAsync("edge-web", HttpStatusCode.Forbidden);
+
+        await scene.RunAsync($"{WorkloadHelm} install pico {Chart} --wait");
+        await UntilAllAnswerAsync("catalog", HttpStatusCode.OK);
+        await UntilAllAnswerAsync("edge-service", HttpStatusCode.OK);
+        await UntilAllAnswerAsync("edge-web", HttpStatusCode.Forbidden);
+        await scene.Workload.RunAsync("delete", "pep/guard", "--namespace", Shop);
+        await UntilAllAnswerAsync("edge-web", HttpStatusCode.OK);
     }
 
     private async Task UntilAllAnswerAsync(string endpoint, HttpStatusCode status)
