@@ -44,6 +44,7 @@ internal sealed record Verdict(bool IsAccepted, string Reason, string Message)
     private static Verdict OfRecordedId(PicoEndpoint endpoint, IdRegistry record) => new(
         false, "Conflict",
         $"The endpoint ID \"{endpoint.Spec.EndpointId}\" belongs to another namespace: use a different spec.endpointId. "
+        + "A client needs no PicoEndpoint, only the annotation pico.dev/forward and an item in the owner's access.clients. "
         + $"To move the ID here, an administrator runs: {IdRegistry.CommandFor(record.Key, endpoint.Spec.EndpointId!, endpoint.Key.Namespace)}");
 
     private static Verdict OfOwner(PicoEndpointSpec spec)
