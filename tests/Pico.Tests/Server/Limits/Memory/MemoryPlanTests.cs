@@ -125,8 +125,8 @@ public sealed class MemoryPlanTests
 
         ledger.RecordUploads(ledger.Plan.Uploads);
         Assert.Equal(0, ledger.HeldByClients);
-        ledger.RecordUploads(ledger.RoomForUploads);
-        Assert.InRange(ledger.HeldByClients, ledger.LastTenth - MiB, ledger.LastTenth + 1);
+        ledger.RecordUploads(ledger.RoomForUploads / 10 * 9);
+        Assert.InRange(ledger.HeldByClients, ledger.LastTenth - (ledger.Plan.Uploads / 4), ledger.LastTenth);
         ledger.RecordUploads(0);
 
         Fill(ledger, Reservation.Http2Call, MemoryPriority.Stream);
