@@ -84,6 +84,7 @@ internal sealed class ClusterNode(
             await _gossip.DisposeAsync();
     }
 
-    private NodeView ViewOf(Member member) =>
-        peers.TryGet(member.Life, out var peer) ? new(member, peer) { LinkError = links.PortCheck.FindProblem(peer) } : new(member, null);
+    private NodeView ViewOf(Member member) => peers.TryGet(member.Life, out var peer)
+        ? new(member, peer) { LinkError = links.PortCheck.FindProblem(peer), SilentSince = time.GetUtcNow() - peer.Silence }
+        : new(member, null) { SilentSince = peers.FindLastHeard(member) };
 }

@@ -124,6 +124,7 @@ public sealed class OutagePageTests(Browser browser)
         await fleet.Nodes[1].Process.FreezeAsync();
 
         await page.ShowsAsync("body:has(#connection[data-state=live]) #problem-list li:has-text('pico-1') .state:has-text(' for ')", Patience);
+        await page.ShowsAsync("#problem-list li:has-text('pico-1') .state:has-text('failed for ')", Patience);
     }
 
     private static async Task<string> StatusAsync(ServerProcess server, params string[] words) =>

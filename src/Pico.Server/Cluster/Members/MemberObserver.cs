@@ -29,6 +29,7 @@ internal sealed partial class MemberObserver(
         if (!peers.TryGet(member.Life, out var peer))
             return;
 
+        peers.RecordLastHeard(member, time.GetUtcNow() - (peer.Silence ?? TimeSpan.Zero));
         peer.Go();
         peers.Remove(peer, reason);
         routes.RemoveAll(peer);

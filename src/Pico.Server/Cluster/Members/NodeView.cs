@@ -13,6 +13,9 @@ internal readonly record struct NodeView(Member Member, PeerNode? Peer)
     /// <inheritdoc cref="Links.PeerPortCheck.FindProblem"/>
     public string? LinkError { get; init; }
 
+    /// <summary>Since when its link has been silent, or it has been down; null otherwise.</summary>
+    public DateTimeOffset? SilentSince { get; init; }
+
     /// <summary>How many endpoints it has.</summary>
     public int Endpoints => Peer is null ? 0 : Math.Max(0, Member.Count - OwnKeys - Peer.AgentRoutes - Peer.Clients.Count);
 

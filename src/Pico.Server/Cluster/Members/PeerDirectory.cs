@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Pico.Gossip;
 using Pico.Server.Cluster.Discovery;
 using Pico.Server.Node;
@@ -11,6 +12,7 @@ namespace Pico.Server.Cluster.Members;
 internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
 {
     private readonly ConcurrentDictionary<NodeLife, PeerNode> _peers = new();
+    private readonly ConditionalWeakTable<Member, StrongBox<DateTimeOffset>> _lastHeard = []; // for as long as the gossip knows those that are down
     private readonly TaskCompletionSource _firstCame = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _locating = new(); // a peer's facts and this node's zone are compared at one moment
 
@@ -87,6 +89,12 @@ internal sealed class PeerDirectory(NodeIdentity node, LifeRegistry lives)
         _firstCame.TrySetResult();
         Came?.Invoke(peer);
     }
+
+    /// <summary>Records since when a <paramref name="member"/> that goes down has been silent.</summary>
+    internal void RecordLastHeard(Member member, DateTimeOffset at) => _lastHeard.AddOrUpdate(member, new(at));
+
+    /// <summary>Returns what <see cref="RecordLastHeard"/> was told; null if this node never saw <paramref name="member"/> go down.</summary>
+    internal DateTimeOffset? FindLastHeard(Member member) => _lastHeard.TryGetValue(member, out var at) ? at.Value : null;
 
     /// <summary>Removes a life that is down.</summary>
     internal void Remove(PeerNode peer, MemberDownReason reason)

@@ -42,6 +42,9 @@ internal sealed class PeerNode(Member member)
     /// <summary>The link by which streams are opened there.</summary>
     public required PeerLink Link { get; init; }
 
+    /// <summary>For how long its link has been silent; null if it answers, or has no link.</summary>
+    public TimeSpan? Silence => Link.Current is { IsSilent: true } link ? link.Silence : null;
+
     /// <summary>What <see cref="PeerPortCheck"/> has found last. Only that check writes it.</summary>
     public TcpProbeResult TcpProbe
     {

@@ -143,7 +143,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
         };
     }
 
-    private ClusterProblem? Of(NodeStatus node, ClusterView cluster, DateTimeOffset now)
+    private ClusterProblem? Of(NodeStatus node, ClusterView cluster)
     {
         var reason = node switch
         {
@@ -157,9 +157,8 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
         };
         if (reason is null)
             return null;
-        var links = servers.Others.Where(other => other.Member.Life.NodeId == node.Id).Select(static other => other.Peer?.Link.Current);
-        var silence = links.FirstOrDefault(static link => link is { IsSilent: true })?.Silence;
-        return new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason, now - silence);
+        var latest = servers.Others.Where(other => other.Member.Life.NodeId == node.Id).OrderBy(static other => other.Member.Life.Start).LastOrDefault();
+        return new ClusterProblem("node", node.Id, node.State == "ready" ? "silent" : node.State, reason, latest.SilentSince);
     }
 
     private static ClusterProblem Of(MissingServer server, DateTimeOffset now)
@@ -172,7 +171,7 @@ internal sealed class ProblemFinder(CustomerReporter customers, OwnWorkloadClust
     private IEnumerable<ClusterProblem> OfServers(IReadOnlyList<NodeStatus> nodes, ClusterView cluster, DateTimeOffset now)
     {
         var missing = servers.Missing;
-        var known = nodes.Where(node => !missing.Any(server => server.Name == node.Id)).Select(node => Of(node, cluster, now)).OfType<ClusterProblem>();
+        var known = nodes.Where(node => !missing.Any(server => server.Name == node.Id)).Select(node => Of(node, cluster)).OfType<ClusterProblem>();
         return missing.Select(server => Of(server, now)).Concat(known);
     }
 
