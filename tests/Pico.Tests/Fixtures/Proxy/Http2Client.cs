@@ -5,22 +5,24 @@ using System.Net.Sockets;
 namespace Pico.Tests.Fixtures.Proxy;
 
 /// <summary>A client of HTTP/2 that sends what the test says, byte by byte.</summary>
-internal sealed class Http2Client(Stream connection) : IDisposable
+/// <param name="connection">Its connection, which it owns.</param>
+/// <param name="pauses">How long the test waits on purpose. The client's deadline is that much later.</param>
+internal sealed class Http2Client(Stream connection, TimeSpan pauses = default) : IDisposable
 {
-    private readonly Deadline _patience = Deadline.After(TimeSpan.FromSeconds(60), PacedClock.Shared);
+    private readonly Deadline _patience = Deadline.After(TimeSpan.FromSeconds(60) + pauses, PacedClock.Shared);
 
-    public static async Task<Http2Client> ConnectAsync(IPEndPoint server)
+    public static async Task<Http2Client> ConnectAsync(IPEndPoint server, TimeSpan pauses = default)
     {
         // Small buffers: what the server sends and nobody reads comes back to it soon.
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 64 * 1024, NoDelay = true };
         await socket.ConnectAsync(server, TestContext.Current.CancellationToken);
-        return await BeginAsync(new NetworkStream(socket, ownsSocket: true));
+        return await BeginAsync(new NetworkStream(socket, ownsSocket: true), pauses);
     }
 
     /// <summary>Sends the preface on a connection that is open, and owns that from now on.</summary>
-    public static async Task<Http2Client> BeginAsync(Stream connection)
+    public static async Task<Http2Client> BeginAsync(Stream connection, TimeSpan pauses = default)
     {
-        var client = new Http2Client(connection);
+        var client = new Http2Client(connection, pauses);
         await client.SendAsync(Http2Frames.Preface);
         return client;
     }

@@ -21,8 +21,6 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
 
     // Only UploadWatcher's polls use these, one at a time.
     private TimeSpan _arrivalAt;
-    private TimeSpan _resetAt;
-    private string? _resetEndpoint;
     private UploadSample[] _samples = []; // each poll overwrites them
 
     /// <summary>Begins to watch what the client of <paramref name="context"/> sends. Null if it sends nothing, or not by HTTP/2.</summary>
@@ -94,11 +92,9 @@ internal sealed class ConnectionUploads(UploadWatcher watcher)
         if (Array.Exists(samples, static sample => !sample.WaitsForClient))
             RequestPoll();
 
-        var lastReset = now - _resetAt < StallRules.RepeatPeriod ? _resetEndpoint : null;
-        foreach (var index in StallRules.ChooseForWindow(samples, MemoryPlan.OfProcess.Heap, window, now - _arrivalAt, lastReset))
+        foreach (var index in StallRules.ChooseForWindow(samples, MemoryPlan.OfProcess.Heap, window, now - _arrivalAt))
         {
             uploads[index].Reset(ForWindow);
-            (_resetAt, _resetEndpoint) = (now, samples[index].EndpointId);
             samples[index] = samples[index] with { Unread = 0 };
         }
 

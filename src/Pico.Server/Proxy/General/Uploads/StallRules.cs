@@ -18,28 +18,20 @@ internal static class StallRules
     /// <summary>A window of this size is used up, because a client may reserve a byte of it for each of its streams.</summary>
     private const int UsedUpWindow = 256;
 
-    /// <summary>For this long after a reset, that endpoint's uploads time out after <see cref="ShortPatience"/>.</summary>
-    public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(10);
-
-    /// <summary>How long an upload may stall while it clearly blocks other requests.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(8);
-
-    /// <summary>The stall time-out in unclear cases, where the waiting request may be idle, or the service still reads other uploads.</summary>
-    private static readonly TimeSpan LongPatience = TimeSpan.FromSeconds(30);
-
     /// <summary>
-    /// The stall time-out just after a reset. The endpoint's next uploads refill the window, and must not block other endpoints for another full time-out.
+    /// An upload has stalled after this long without progress. Buffers hide progress: a service that reads 10 kB/s shows none for about 25 s.
     /// </summary>
-    private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(150);
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>How long a request must wait for its client's bytes to count as blocked. A shorter wait may be network latency.</summary>
     private static readonly TimeSpan LeastWait = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The window that all requests of a connection share. A gateway needs room for several waiting uploads, but any client can make the node
-    /// buffer this much. So it depends on the heap's <paramref name="limit"/>.
+    /// The window that all requests of a connection share. Waiting uploads delay no other request until they fill half of it. But any client can make
+    /// the server buffer this much, so it depends on the heap's <paramref name="limit"/>: three full connections stay within <see cref="StalledBudget"/>.
     /// </summary>
-    public static int ConnectionWindow(long limit) => (int)Math.Clamp(limit / 48, 4 * StreamWindow, 16 * StreamWindow);
+    /// <remarks>GOAWAY would send new requests to another connection. But Java's HttpClient, httpx and HAProxy then fail their running uploads.</remarks>
+    public static int ConnectionWindow(long limit) => (int)Math.Clamp(limit / 12, 4 * StreamWindow, 64 * StreamWindow);
 
     /// <summary>How many bytes all connections may receive between two polls, for a heap with that <paramref name="limit"/>.</summary>
     public static long BytesPerPoll(long limit) => limit / 32;
@@ -49,18 +41,20 @@ internal static class StallRules
     /// <param name="limit">The heap's limit.</param>
     /// <param name="window">How many bytes the client may still send on the connection.</param>
     /// <param name="silence">The time since any upload received data.</param>
-    /// <param name="lastReset">The endpoint whose uploads were last reset for this window, if that was within <see cref="RepeatPeriod"/>.</param>
-    public static List<int> ChooseForWindow(UploadSample[] uploads, long limit, long window, TimeSpan silence, string? lastReset = null)
+    public static List<int> ChooseForWindow(UploadSample[] uploads, long limit, long window, TimeSpan silence)
     {
-        if (window > UsedUpWindow)
+        if (window > UsedUpWindow || silence < LeastWait)
             return [];
 
-        var budget = ConnectionBudget(limit);
-        var chosen = ChooseAfter(Patience, uploads, budget, silence);
-        if (chosen.Count > 0 || lastReset is null)
-            return chosen;
-        var ofLastReset = Array.ConvertAll(uploads, upload => upload.EndpointId == lastReset ? upload : upload with { Unread = 0 });
-        return ChooseAfter(ShortPatience, ofLastReset, budget, silence);
+        int[] stalled = [.. LongestFirst(uploads).Where(i => IsStalled(uploads[i]))];
+        var waitingEndpoints = uploads.Where(upload => upload.WaitsForClient && upload.Still >= LeastWait).Select(upload => upload.EndpointId);
+        foreach (var endpoint in waitingEndpoints.Distinct())
+        {
+            if (FreeWindow(uploads, ConnectionBudget(limit), stalled, endpoint) is { Count: > 0 } chosen)
+                return chosen;
+        }
+
+        return [];
     }
 
     /// <summary>Chooses uploads to reset for memory. Those that move are chosen only if the node would otherwise refuse new clients.</summary>
@@ -113,7 +107,7 @@ internal static class StallRules
     {
         var all = connections.SelectMany(uploads => uploads);
         var held = all.Sum(upload => upload.Unread);
-        var stalled = all.Where(upload => IsStalled(upload, Patience)).Sum(upload => upload.Unread);
+        var stalled = all.Where(IsStalled).Sum(upload => upload.Unread);
         var isFull = isMemoryLow && held > LowMemoryBudget(limit);
         var excess = isFull ? held - LowMemoryBudget(limit) : stalled - StalledBudget(limit);
         if (excess <= 0)
@@ -121,7 +115,7 @@ internal static class StallRules
 
         var endpoints = connections
             .SelectMany((uploads, connection) => uploads.Select((upload, index) => (Place: (connection, index), Upload: upload)))
-            .Where(candidate => candidate.Upload.Unread > FewBytes && (isFull || IsStalled(candidate.Upload, Patience)))
+            .Where(candidate => candidate.Upload.Unread > FewBytes && (isFull || IsStalled(candidate.Upload)))
             .OrderByDescending(candidate => candidate.Upload.Still)
             .GroupBy(candidate => candidate.Upload.EndpointId)
             .OrderByDescending(endpoint => endpoint.Sum(candidate => candidate.Upload.Unread));
@@ -135,26 +129,6 @@ internal static class StallRules
         }
 
         return chosen;
-    }
-
-    private static List<int> ChooseAfter(TimeSpan patience, UploadSample[] uploads, int budget, TimeSpan silence)
-    {
-        var leastWait = patience < LeastWait ? patience : LeastWait;
-        if (silence < leastWait || uploads.Sum(upload => upload.Unread) < budget)
-            return [];
-
-        var reading = uploads.Where(upload => upload.Unread > FewBytes && !IsStalled(upload, patience)).Select(upload => upload.EndpointId).ToHashSet();
-        var waitingByEndpoint = uploads.Where(upload => upload.WaitsForClient && upload.Still >= leastWait)
-            .GroupBy(upload => upload.EndpointId, upload => !upload.MayBeIdle && upload.Still >= patience / 2);
-        foreach (var waiting in waitingByEndpoint)
-        {
-            var isHeldUp = waiting.Contains(true);
-            var stalled = LongestFirst(uploads).Where(i => uploads[i].Still >= LongPatience || (isHeldUp && !reading.Contains(uploads[i].EndpointId)));
-            if (FreeWindow(uploads, budget, [.. stalled], waiting.Key) is { Count: > 0 } chosen)
-                return chosen;
-        }
-
-        return [];
     }
 
     /// <summary>
@@ -180,8 +154,7 @@ internal static class StallRules
     }
 
     // A service that has resumed reading after a pause will probably do so again, so allow four times its longest pause.
-    private static bool IsStalled(UploadSample upload, TimeSpan patience) =>
-        upload.Still >= patience && (upload.LongestPause < LeastWait || upload.Still >= 4 * upload.LongestPause);
+    private static bool IsStalled(UploadSample upload) => upload.Still >= Patience && upload.Still >= 4 * upload.LongestPause;
 
     private static IEnumerable<int> LongestFirst(UploadSample[] uploads) =>
         Enumerable.Range(0, uploads.Length).Where(i => uploads[i].Unread > 0).OrderByDescending(i => uploads[i].Still);

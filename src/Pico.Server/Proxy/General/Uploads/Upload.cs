@@ -20,7 +20,6 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
     private static readonly TimeSpan TimeToWake = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
-    private readonly bool _isStream = body is null || RpcStreams.Includes(context.Request);
 
     // Under _lock.
     private Step _step;
@@ -117,7 +116,6 @@ internal sealed class Upload(ConnectionUploads connection, HttpContext context, 
                 LongestPause = _longestPause,
                 Remaining = _remaining,
                 WaitsForClient = _step == Step.Reading,
-                MayBeIdle = _isStream && (_hasBegun || body is null),
             };
         }
     }

@@ -14,7 +14,4 @@ internal readonly record struct UploadSample(string EndpointId, long Unread, Tim
 
     /// <summary>True if the service has all that has come, and the node waits for the client.</summary>
     public bool WaitsForClient { get; init; }
-
-    /// <summary>True if its client may have nothing to send, as on a WebSocket or a stream of gRPC.</summary>
-    public bool MayBeIdle { get; init; }
 }

@@ -4,6 +4,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Pico.Server.Proxy.General.Uploads;
 using Pico.Tests.Fixtures.Agent;
 using Pico.Tests.Fixtures.Proxy;
 using Pico.Tests.Fixtures.Server;
@@ -30,11 +31,11 @@ public sealed class SlowPeerTests : IDisposable
         _log.Dispose();
     }
 
-    [Theory(Timeout = 180_000)]
-    [InlineData(EndpointProtocol.Http, 32, false)]
-    [InlineData(EndpointProtocol.H2C, 32, false)]
-    [InlineData(EndpointProtocol.Http, 20, true)]
-    [InlineData(EndpointProtocol.H2C, 20, true)]
+    [Theory(Timeout = 300_000)]
+    [InlineData(EndpointProtocol.Http, 80, false)]
+    [InlineData(EndpointProtocol.H2C, 80, false)]
+    [InlineData(EndpointProtocol.Http, 70, true)]
+    [InlineData(EndpointProtocol.H2C, 70, true)]
     public async Task Posts_BesideStalledUploadsOfAnotherEndpoint_Pass(EndpointProtocol protocol, int count, bool areWebSockets)
     {
         await using var deaf = await TestService.StartAsync(protocol == EndpointProtocol.H2C ? HttpProtocols.Http2 : HttpProtocols.Http1, NeverReadAsync);
@@ -71,7 +72,7 @@ public sealed class SlowPeerTests : IDisposable
 
         // This is a little more than a stream of the tunnel takes. None of these bodies has a length.
         Task[] requests = [.. Enumerable.Range(0, 4).Select(_ => SendAndPauseAsync("busy", 300_000)), SendAndPauseAsync("hooks", 1)];
-        await Task.Delay(TimeSpan.FromSeconds(12), PacedClock.Shared, Cancel);
+        await Task.Delay(StallRules.Patience + TimeSpan.FromSeconds(4), PacedClock.Shared, Cancel);
 
         Assert.DoesNotContain(requests, request => request.IsCompleted);
         _gateway.CancelPendingRequests();

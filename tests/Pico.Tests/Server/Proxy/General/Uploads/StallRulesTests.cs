@@ -7,15 +7,15 @@ public sealed class StallRulesTests
     private const int MiB = 1024 * 1024;
 
     /// <summary>A heap with the smallest window, half of which two uploads fill.</summary>
-    private const int SmallHeap = 192 * MiB;
+    private const int SmallHeap = 48 * MiB;
 
     [Fact]
     public void Window_HeldAgainstAnotherEndpoint_IsFreedOfTheLongestStalled() =>
-        Assert.Equal([1, 3, 2], Choose(Unread("busy", 8), Unread("busy", 19), Unread("busy", 9), Unread("busy", 12), Waiting("hooks", 5)));
+        Assert.Equal([1, 3, 2], Choose(Unread("busy", 60), Unread("busy", 79), Unread("busy", 69), Unread("busy", 72), Waiting("hooks", 5)));
 
     [Fact]
     public void Window_HeldBySeveralEndpoints_IsFreedOfTheOneThatHoldsMost() =>
-        Assert.Equal([1, 2], Choose(Unread("modest", 99), Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
+        Assert.Equal([1, 2], Choose(Unread("modest", 99), Unread("busy", 61), Unread("busy", 60), Waiting("hooks", 5)));
 
     [Fact]
     public void Uploads_ThatHoldUpNoOtherEndpoint_Stay()
@@ -37,19 +37,19 @@ public sealed class StallRulesTests
     {
         UploadSample[] uploads = [Unread("busy", 999), Unread("busy", 999), Waiting("hooks", 999)];
 
-        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, SmallHeap, window, TimeSpan.FromMinutes(9), lastReset: "busy").Count);
+        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, SmallHeap, window, TimeSpan.FromMinutes(9)).Count);
     }
 
     [Theory]
-    [InlineData(96, 4)]
-    [InlineData(384, 8)]
-    [InlineData(768, 16)]
-    [InlineData(1_000_000, 16)]
+    [InlineData(24, 4)]
+    [InlineData(384, 32)]
+    [InlineData(768, 64)]
+    [InlineData(1_000_000, 64)]
     public void Window_GrowsWithTheHeap_WithinBounds(long heapMiB, int windowMiB) => Assert.Equal(windowMiB * MiB, StallRules.ConnectionWindow(heapMiB * MiB));
 
     [Theory]
-    [InlineData(7, 0)]
-    [InlineData(8, 7)]
+    [InlineData(31, 0)]
+    [InlineData(32, 31)]
     public void Uploads_WithTheChartsMemory_AreResetOnlyIfTheyFillHalfOfTheWindow(int count, int resets)
     {
         UploadSample[] uploads = [.. Enumerable.Repeat(Unread("busy", 999), count), Waiting("hooks", 999)];
@@ -58,29 +58,16 @@ public sealed class StallRulesTests
     }
 
     [Theory]
-    [InlineData(7, 99, false, 0)]
-    [InlineData(29, 3, false, 0)]
-    [InlineData(8, 4, false, 1)]
-    [InlineData(29, 99, true, 0)]
-    [InlineData(30, 1, true, 1)]
-    [InlineData(99, 0, false, 0)]
-    public void Uploads_GetMoreTime_WhileTheOtherRequestMayBeIdle(int stalled, int waited, bool mayBeIdle, int resets) =>
-        Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Waiting("hooks", waited) with { MayBeIdle = mayBeIdle }).Count);
+    [InlineData(59, 99, 0)]
+    [InlineData(60, 1, 1)]
+    [InlineData(99, 0, 0)]
+    public void Uploads_AreReset_OnlyAfterAMinuteWithoutProgress_AndIfAnotherRequestWaits(int stalled, int waited, int resets) =>
+        Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Waiting("hooks", waited)).Count);
 
     [Theory]
-    [InlineData("busy", 1)]
-    [InlineData("another", 0)]
-    public void Uploads_GetLessTime_AfterOthersOfTheirEndpointWereReset(string lastReset, int resets)
-    {
-        UploadSample[] uploads = [Unread("busy", 1), Unread("busy", 1), Waiting("hooks", 1)];
-
-        Assert.Equal(resets, StallRules.ChooseForWindow(uploads, SmallHeap, window: 0, TimeSpan.FromSeconds(1), lastReset).Count);
-    }
-
-    [Theory]
-    [InlineData(6, 23, 0)]
-    [InlineData(6, 24, 1)]
-    [InlineData(20, 30, 1)]
+    [InlineData(25, 99, 0)]
+    [InlineData(25, 100, 1)]
+    [InlineData(6, 60, 1)]
     public void Uploads_GetMoreTime_IfTheirServiceHasReadOnAfterAPause(int pause, int stalled, int resets)
     {
         var slow = Unread("busy", stalled) with { LongestPause = TimeSpan.FromSeconds(pause) };
@@ -89,15 +76,29 @@ public sealed class StallRulesTests
     }
 
     [Theory]
-    [InlineData(29, 0)]
-    [InlineData(30, 1)]
-    public void Uploads_GetMoreTime_WhileTheirServiceReadsAnother(int stalled, int resets) =>
-        Assert.Equal(resets, Choose(Unread("busy", stalled), Unread("busy", stalled), Unread("busy", 0), Waiting("hooks", 99)).Count);
+    [InlineData(59, 0)]
+    [InlineData(60, 1)]
+    public void Upload_ThatMoves_StaysBesideStalledOnes(int stalled, int resets)
+    {
+        var chosen = Choose(Unread("busy", stalled), Unread("busy", stalled), Unread("busy", 0), Waiting("hooks", 99));
+
+        Assert.Equal(resets, chosen.Count);
+        Assert.DoesNotContain(2, chosen);
+    }
+
+    [Fact]
+    public void Memory_OfTheChart_KeepsThreeGatewaysFullWindows()
+    {
+        UploadSample[] full = [.. Enumerable.Repeat(Unread("busy", 999), StallRules.ConnectionWindow(768 * MiB) / MiB)];
+
+        Assert.Empty(StallRules.ChooseForMemory([full, full, full], 768 * MiB, WithHeap(300), heap: 768 * MiB));
+    }
 
     [Theory]
     [InlineData(47, 999, 240, 47)]
-    [InlineData(60, 8, 300, 47)]
-    [InlineData(100, 8, 480, 47)]
+    [InlineData(60, 60, 300, 47)]
+    [InlineData(60, 59, 300, 60)]
+    [InlineData(100, 60, 480, 47)]
     [InlineData(100, 0, 480, 100)]
     [InlineData(100, 0, 500, 63)]
     [InlineData(100, 0, 700, 15)]
@@ -136,7 +137,7 @@ public sealed class StallRulesTests
 
     [Fact]
     public void Request_ThatHoldsAFewBytes_IsNotResetWithTheOthers() =>
-        Assert.Equal([1], Choose(Unread("busy", 99) with { Unread = 20 }, Unread("busy", 9), Unread("busy", 8), Waiting("hooks", 5)));
+        Assert.Equal([1], Choose(Unread("busy", 99) with { Unread = 20 }, Unread("busy", 61), Unread("busy", 60), Waiting("hooks", 5)));
 
     private static List<int> Choose(params UploadSample[] uploads) =>
         StallRules.ChooseForWindow(uploads, SmallHeap, window: 0, silence: TimeSpan.FromMinutes(1));

@@ -30,7 +30,7 @@ public sealed class WaitingUploadsTests
         using var client = await UploadAsync(server);
 
         await client.SendHeadAsync(Streams[^1] + 2, Head("chat"), endStream: false);
-        await Task.Delay(TimeSpan.FromSeconds(12), PacedClock.Shared, Cancel); // longer than an upload may block another endpoint
+        await Task.Delay(StallRules.Patience + TimeSpan.FromSeconds(4), PacedClock.Shared, Cancel); // longer than an upload may block another endpoint
 
         await FinishAsync(client);
     }
@@ -41,7 +41,7 @@ public sealed class WaitingUploadsTests
     /// <summary>Sends all but the last byte of each upload.</summary>
     private static async Task<Http2Client> UploadAsync(TestServer server)
     {
-        var client = await Http2Client.ConnectAsync(server.Server.ProxyAddress);
+        var client = await Http2Client.ConnectAsync(server.Server.ProxyAddress, pauses: StallRules.Patience);
         foreach (var stream in Streams)
         {
             await client.SendHeadAsync(stream, Head("files"), endStream: false);
