@@ -18,6 +18,7 @@ internal sealed class BudgetedConnection(PipeReader input, FrameInput received, 
     /// <summary>The client waits for each of its writes. So only credit for a service that sends without reading can pile up so far.</summary>
     private const int MaxQueued = 4 * 1024 * 1024;
 
+    private readonly RequestFrames _requests = new(output, windows);
     private bool _hasWritten;
 
     /// <inheritdoc/>
@@ -34,7 +35,7 @@ internal sealed class BudgetedConnection(PipeReader input, FrameInput received, 
             _hasWritten = true;
         }
 
-        QueueFrames(frames);
+        _requests.Queue(frames);
         return output.FlushAsync();
     }
 
@@ -78,38 +79,5 @@ internal sealed class BudgetedConnection(PipeReader input, FrameInput received, 
         {
             input.AdvanceTo(rest.Start, hasResult ? rest.Start : rest.End);
         }
-    }
-
-    private void QueueFrames(ReadOnlySpan<byte> frames)
-    {
-        while (!frames.IsEmpty)
-        {
-            var frame = Http2Frame.Read(frames);
-            var length = frame.HasHeaders ? MeasureHeaders(frames) : Http2Frame.Size + frame.Length;
-            if (frame.Type == Http2FrameType.Headers)
-                windows.OnHeaders(frame.StreamId);
-            else if (frame.Type == Http2FrameType.Reset)
-                windows.OnCancel(frame.StreamId);
-            else if (frame is { Type: Http2FrameType.WindowUpdate, StreamId: 0 })
-                windows.OnConnectionCredit();
-
-            if (frame.Type != Http2FrameType.WindowUpdate)
-                output.Queue(frames[..length]);
-            frames = frames[length..];
-        }
-    }
-
-    // A block of headers is queued in one piece, because no other frame may come between its parts (RFC 9113 4.3).
-    private static int MeasureHeaders(ReadOnlySpan<byte> frames)
-    {
-        var length = 0;
-        Http2Frame frame;
-        do
-        {
-            frame = Http2Frame.Read(frames[length..]);
-            length += Http2Frame.Size + frame.Length;
-        }
-        while (!frame.EndsHeaders);
-        return length;
     }
 }

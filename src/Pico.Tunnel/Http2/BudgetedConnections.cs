@@ -16,7 +16,10 @@ public sealed class BudgetedConnections
     /// <summary>The field that names a response's window. The reader of the response removes it.</summary>
     public const string FieldName = "x-pico-window";
 
-    /// <summary>The length of that field in HPACK.</summary>
+    /// <summary>Joins the values of a request's field, so that the service gets a field for each. No valid value contains it.</summary>
+    public const char ValueSeparator = '\n';
+
+    /// <summary>The length of <see cref="FieldName"/>'s field in HPACK.</summary>
     internal const int FieldLength = 32;
 
     private const int Digits = 16;
@@ -27,6 +30,13 @@ public sealed class BudgetedConnections
     private readonly Lock _lock = new();
     private readonly Dictionary<int, CallWindows> _connections = []; // under _lock
     private int _lastNumber; // under _lock
+    private volatile CallWindows? _newest;
+
+    /// <summary>True while the service has to keep unsent responses for the newest connection.</summary>
+    public bool HasBacklog => _newest?.HasBacklog == true;
+
+    /// <summary>True while a call on the newest connection waits for its response, or for the rest of it.</summary>
+    public bool HasOpenCalls => _newest?.HasOpenCalls == true;
 
     /// <summary>Makes a connection for the client. It reads from <paramref name="stream"/>, and writes to <paramref name="output"/>, which it owns.</summary>
     public Stream Open(TunnelStream stream, Stream output)
@@ -37,6 +47,7 @@ public sealed class BudgetedConnections
         int number;
         lock (_lock)
             _connections.Add(number = ++_lastNumber, windows);
+        _newest = windows;
         return new BudgetedConnection(stream.Input, new(windows, number), frames, windows, Close);
 
         void Close()
@@ -49,14 +60,16 @@ public sealed class BudgetedConnections
     }
 
     /// <summary>Returns the window that the last <see cref="FieldName"/> of a response names; null if it needs none. The caller disposes of it.</summary>
-    public CallWindow? Claim(string? value)
+    /// <param name="value">The field's value.</param>
+    /// <param name="length">The response's <c>Content-Length</c>, or 0.</param>
+    public CallWindow? Claim(string? value, long length = 0)
     {
         if (!long.TryParse(value, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var name))
             return null;
         CallWindows? windows;
         lock (_lock)
             windows = _connections.GetValueOrDefault((int)(name >> 32));
-        return windows?.Claim((int)name);
+        return windows?.Claim((int)name, length);
     }
 
     /// <summary>Writes the field for a stream of the connection with that <paramref name="number"/>.</summary>

@@ -24,6 +24,12 @@ public sealed class CallWindow : IDisposable
     /// <summary>The part of <see cref="Unread"/> that its own window does not cover.</summary>
     internal int Overdraft { get; set; }
 
+    /// <summary>The bytes that its head has announced, and that have not arrived.</summary>
+    internal long Announced { get; set; }
+
+    /// <summary>When its reader fell behind; null while it keeps up.</summary>
+    internal LinkedListNode<long>? BehindSince { get; set; }
+
     /// <summary>True once the service has sent everything.</summary>
     internal bool IsEnded { get; set; }
 

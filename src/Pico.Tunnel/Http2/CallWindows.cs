@@ -30,10 +30,14 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
     /// <summary>How many bytes a service may send without credit before its connection fails.</summary>
     private const int Tolerance = 256 * 1024;
 
+    /// <summary>A longer response counts as this long, so that the sum of all cannot overflow.</summary>
+    private const long MaxLength = 1L << 40;
+
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new(); // guards all below, and the calls
     private readonly Dictionary<int, CallWindow> _calls = [];
+    private readonly ResponseBacklog _backlog = new(time);
     private int _lastId;
     private int _open; // calls that have not ended
     private int _bonus;
@@ -50,6 +54,19 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
     private bool _wasUsed;
     private bool _isClosed;
     private ITimer? _timer; // exists while there is a loan
+
+    /// <inheritdoc cref="ResponseBacklog.Exists"/>
+    public bool HasBacklog
+    {
+        get
+        {
+            lock (_lock)
+                return _backlog.Exists;
+        }
+    }
+
+    /// <summary>True while a call waits for its response, or for the rest of it.</summary>
+    public bool HasOpenCalls => Volatile.Read(ref _open) > 0;
 
     private long ConnectionWindow => LeastConnectionWindow + _grown;
 
@@ -90,13 +107,6 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
         }
     }
 
-    /// <summary>The client wants to open the connection's window. It does so before each PING, which some services would otherwise count as abuse.</summary>
-    public void OnConnectionCredit()
-    {
-        lock (_lock)
-            Refill();
-    }
-
     /// <summary>The service has acknowledged SETTINGS. False if they were the client's, which must then get the frame.</summary>
     public bool TryTakeAck()
     {
@@ -127,6 +137,7 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
             if (_calls.TryGetValue(frame.StreamId, out var call) && !call.IsEnded)
             {
                 call.Unread += bytes;
+                _backlog.Expect(call, call.Announced - bytes);
                 _allowance -= Math.Clamp(call.Unread + call.Owed - call.Window.Size - _bonus, 0, bytes);
                 if (_allowance < 0)
                     throw new ProtocolViolationException("The service sent more data than its HTTP/2 window allows.");
@@ -141,13 +152,18 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
         }
     }
 
-    /// <summary>Gives a call to the reader of its response. Null if it needs no credit and holds none of the budget.</summary>
-    public CallWindow? Claim(int id)
+    /// <summary>
+    /// Gives a call to the reader of its response, whose head states that <paramref name="length"/>.
+    /// Null if it needs no credit and holds none of the budget.
+    /// </summary>
+    public CallWindow? Claim(int id, long length)
     {
         lock (_lock)
         {
             var call = _calls.GetValueOrDefault(id);
             call?.IsClaimed = true;
+            if (call is { IsEnded: false })
+                _backlog.Expect(call, Math.Min(length, MaxLength) - call.Unread);
             return call;
         }
     }
@@ -194,6 +210,8 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
         call.Owed += read;
         if (TryGrant(call))
             TryRaise();
+        if (!call.IsEnded)
+            _backlog.Observe(call, call.Window.Size + _bonus);
 
         var overdraft = Math.Max(0, call.Unread - Math.Max(call.Window.Size, Options.MinWindow));
         _overdraft += overdraft - call.Overdraft;
@@ -226,6 +244,7 @@ internal sealed class CallWindows(ReceiveBudget budget, FrameOutput output, Time
             return;
         call.IsEnded = true;
         _open--;
+        _backlog.Remove(call);
         _grown -= call.Window.Size - Options.MinWindow;
         call.Window.Release(call.Window.Size, Options, budget);
     }

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Pico.Tunnel.Http2;
 
-/// <summary>The frame types of RFC 9113 6 that flow control needs.</summary>
+/// <summary>The frame types of RFC 9113 6 that Pico tells apart.</summary>
 public enum Http2FrameType : byte
 {
     /// <summary>A part of a body.</summary>
@@ -16,6 +16,9 @@ public enum Http2FrameType : byte
 
     /// <summary>Settings, or their acknowledgement.</summary>
     Settings = 4,
+
+    /// <summary>A probe of the connection, or its acknowledgement.</summary>
+    Ping = 6,
 
     /// <summary>Credit for a stream or the connection.</summary>
     WindowUpdate = 8,
@@ -38,11 +41,13 @@ public readonly record struct Http2Frame(int Length, Http2FrameType Type, byte F
     /// <summary>The flag of the last frame of a block of headers.</summary>
     public const byte EndHeaders = 4;
 
-    private const byte EndStreamOrAck = 1;
-    private const byte Padded = 8;
+    /// <summary>The flag of a stream's last frame, and of an acknowledgement.</summary>
+    internal const byte EndStreamOrAck = 1;
 
     /// <summary>The largest payload that a peer may send without a setting.</summary>
-    private const int MaxLength = 16 * 1024;
+    internal const int MaxLength = 16 * 1024;
+
+    private const byte Padded = 8;
 
     /// <summary>True if the sender sends nothing more on the stream, apart from the rest of this block of headers.</summary>
     public bool EndsStream => Type is Http2FrameType.Data or Http2FrameType.Headers && (Flags & EndStreamOrAck) != 0;
@@ -55,6 +60,9 @@ public readonly record struct Http2Frame(int Length, Http2FrameType Type, byte F
 
     /// <summary>True for the acknowledgement of SETTINGS.</summary>
     public bool IsSettingsAck => this is { Type: Http2FrameType.Settings, Length: 0 } && (Flags & EndStreamOrAck) != 0;
+
+    /// <summary>True for a PING that is no acknowledgement.</summary>
+    public bool AsksForPingAck => Type == Http2FrameType.Ping && (Flags & EndStreamOrAck) == 0;
 
     /// <summary>True for DATA whose first byte is the length of its padding.</summary>
     public bool IsPaddedData => this is { Type: Http2FrameType.Data, Length: > 0 } && (Flags & Padded) != 0;

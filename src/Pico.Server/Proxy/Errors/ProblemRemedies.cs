@@ -21,7 +21,7 @@ internal static class ProblemRemedies
         ProxyError.BadRequest => (
             "The request has ambiguous framing, control characters, or an invalid target or HTTP version. "
             + "This also happens if a load balancer sends the PROXY protocol while `proxy.proxy-protocol` is disabled. "
-            + "An `Expect` header other than `100-continue` gets this code with the status 417.",
+            + "An `Expect` header other than `100-continue` gets this code with the status 417, and request trailers for an HTTP/2 service with 501.",
             "Run `pico log-level debug` to log the reason, then fix the sender."),
         ProxyError.Unauthorized => (
             "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "

@@ -79,6 +79,7 @@ internal static class ProblemResponse
     {
         ProblemCase.AsksForLogin or ProblemCase.RefusesLogin => StatusCodes.Status407ProxyAuthenticationRequired,
         ProblemCase.UnsupportedExpectation => StatusCodes.Status417ExpectationFailed,
+        ProblemCase.RequestTrailers => StatusCodes.Status501NotImplemented,
         _ => ProxyErrors.Status(error),
     };
 

@@ -11,6 +11,7 @@ using Pico.Server.Proxy.Routing;
 using Pico.Server.Proxy.Wire;
 using Pico.Server.Upstreams;
 using Pico.Server.Upstreams.Access;
+using Pico.Tunnel.Protocol;
 using HttpMethod = Microsoft.AspNetCore.Server.Kestrel.Core.Internal.Http.HttpMethod;
 
 namespace Pico.Server.Proxy.Requests;
@@ -56,6 +57,8 @@ internal sealed class RequestGate(ClientAccess access, EndpointFinder endpoints)
             request.Refuse(ProxyError.BodyTooLarge);
         else if (head.Expectation == Expectation.Unsupported && !head.IsOverHere())
             request.Refuse(ProxyError.BadRequest, ProblemCase.UnsupportedExpectation);
+        else if (head.AnnouncesTrailers && facts.Protocol == EndpointProtocol.H2C)
+            request.Refuse(ProxyError.BadRequest, ProblemCase.RequestTrailers);
         else if (TryHideUnneededToken(head, request))
             Prepare(head, request, hops); // 5
         else

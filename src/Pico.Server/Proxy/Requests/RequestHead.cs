@@ -83,6 +83,9 @@ internal sealed class RequestHead(HeaderList fields)
     /// <summary>It has no end of its own, and gets a stream that is opened in its client's name, by which the agent knows that.</summary>
     public bool IsLong => IsUpgrade || AsksForEvents;
 
+    /// <summary>It has a <c>Trailer</c> header, and a body that trailers can follow.</summary>
+    public bool AnnouncesTrailers => Has(KnownHeader.Trailer) && (IsHttp2 ? Framing.Kind != BodyKind.None : Framing.Kind == BodyKind.Chunked);
+
     /// <summary>The client takes trailers (<c>TE: trailers</c>).</summary>
     public bool TakesTrailers { get; private set; }
 

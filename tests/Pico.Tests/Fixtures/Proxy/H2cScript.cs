@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Text;
 using Pico.Tunnel;
 
@@ -30,6 +31,9 @@ internal sealed class H2cScript(TunnelStream stream)
     private const byte EndStream = 1;
     private const byte Ack = 1;
     private const byte EndHeaders = 4;
+
+    /// <summary>The frames that have arrived.</summary>
+    public ConcurrentQueue<Http2Frame> Received { get; } = new();
 
     /// <summary>Serves connections; <paramref name="answer"/> gets each request's stream ID when its head has come, <paramref name="ended"/> when all of it has.</summary>
     public static Func<TunnelStream, Task> Serve(Func<H2cScript, int, Task>? answer = null, Func<H2cScript, int, byte[], Task>? ended = null) =>
@@ -97,6 +101,7 @@ internal sealed class H2cScript(TunnelStream stream)
         {
             var payload = await ReadAsync((head[0] << 16) | (head[1] << 8) | head[2]) ?? [];
             var (type, flags, id) = (head[3], head[4], BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(5)));
+            Received.Enqueue(new((Http2Type)type, flags, id, payload));
             if (type is Settings or Ping && (flags & Ack) == 0)
                 await SendAsync(type, Ack, 0, type == Ping ? payload : default);
             if (type == Headers)

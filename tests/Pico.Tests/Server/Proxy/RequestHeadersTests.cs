@@ -107,7 +107,7 @@ public sealed class RequestHeadersTests
         var received = await scene.SendAsync(request, connection, service);
 
         var context = $"{connection} to {service}:\n{request}";
-        Assert.True(received is null == (lean is null || IsRefused(request, connection)), context);
+        Assert.True(received is null == (lean is null || IsRefused(request, connection, service)), context);
         if (received is null)
             return;
         var (expected, actual) = (Expect(lean!, connection, service), ByName(received));
@@ -116,9 +116,14 @@ public sealed class RequestHeadersTests
         Assert.True(Print(expected) == Print(actual), $"{context}\n--- expected\n{Print(expected)}\n--- received\n{Print(actual)}");
     }
 
-    // HTTP/2 forbids the headers of an HTTP/1.1 connection.
-    private static bool IsRefused(SentRequest request, ClientConnection connection) =>
-        connection == ClientConnection.Http2 && request.Headers.Any(static header => header.Name == "Connection" || OfHttp1Connections.Contains(header));
+    // HTTP/2 forbids the headers of an HTTP/1.1 connection, and lets trailers follow a body that has a length.
+    private static bool IsRefused(SentRequest request, ClientConnection connection, EndpointProtocol service)
+    {
+        var hasConnectionHeader = request.Headers.Any(static header => header.Name == "Connection" || OfHttp1Connections.Contains(header));
+        var announcesTrailers = request.Body is { Length: > 0 } && request.Headers.Any(static header => header.Name == "Trailer");
+        var losesTrailers = announcesTrailers && service == EndpointProtocol.H2C;
+        return connection == ClientConnection.Http2 && (hasConnectionHeader || losesTrailers);
+    }
 
     private static Dictionary<string, string[]> Expect(List<(string Name, string Value)> lean, ClientConnection connection, EndpointProtocol service)
     {
@@ -130,11 +135,9 @@ public sealed class RequestHeadersTests
             expected.Remove("expect");
         if (expected.TryGetValue("cookie", out var cookies))
             expected["cookie"] = [string.Join("; ", cookies)];
-        if (service == EndpointProtocol.Http)
-            return expected;
-
-        expected.Remove("connection");
-        return expected.ToDictionary(static header => header.Key, static header => new[] { string.Join(", ", header.Value) });
+        if (service == EndpointProtocol.H2C)
+            expected.Remove("connection");
+        return expected;
     }
 
     private static void IgnoreWhatMayDiffer(SentRequest request, Dictionary<string, string[]> expected, Dictionary<string, string[]> actual)

@@ -3,11 +3,18 @@ namespace Pico.Server.Proxy.General.H2c;
 /// <summary>
 /// Decides which of an upstream's HTTP/2 connections a new call takes. It has no clock and no lock.
 /// A service has one window, and one limit of abandoned calls, for all calls of a connection. A connection is clogged while some calls use these up.
+/// Node.js also has one limit of unsent responses, beyond which it rejects new calls. So they avoid a connection with a backlog.
 /// </summary>
 internal static class ClogRules
 {
-    /// <summary>How many connections an upstream offers to new calls.</summary>
+    /// <summary>How many connections an upstream offers to new calls, apart from those with a backlog.</summary>
     public const int MaxConnections = 7;
+
+    /// <summary>How many it offers in all. Each slow reader can leave a connection with a backlog, until that is renewed.</summary>
+    public const int MaxLanes = 64;
+
+    /// <summary>What a backlog adds to a load. It is more than all else can.</summary>
+    public const int Backlog = 1 << 30;
 
     /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
     public const int Clogged = 50;
@@ -39,10 +46,15 @@ internal static class ClogRules
     public static int Choose(ReadOnlySpan<int> loads)
     {
         var best = 0;
-        for (var next = 1; next < loads.Length && loads[best] >= Clogged; next++)
+        var offered = 0;
+        for (var next = 0; next < loads.Length && offered < MaxConnections; next++)
         {
+            if (loads[next] < Clogged)
+                return next;
             if (loads[next] < loads[best])
                 best = next;
+            if (loads[next] < Backlog)
+                offered++;
         }
 
         return best;

@@ -23,7 +23,7 @@ internal sealed class FurtherConnections(Upstream upstream, ServerMetrics metric
     /// <summary>How long a connection waits for its first call. Go's servers close it after 2 s.</summary>
     private static readonly TimeSpan MaxUnused = TimeSpan.FromSeconds(1);
 
-    private readonly Attempt?[] _attempts = new Attempt?[ClogRules.MaxConnections]; // for each lane: the one that no call has taken yet
+    private readonly Attempt?[] _attempts = new Attempt?[ClogRules.MaxLanes]; // for each lane: the one that no call has taken yet
     private readonly RelayedRefusals _refusals = new(time);
     private long _failedAt; // 0 unless the last attempt has failed
 

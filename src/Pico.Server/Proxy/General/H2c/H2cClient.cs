@@ -13,7 +13,10 @@ namespace Pico.Server.Proxy.General.H2c;
 internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, FurtherConnections further, TimeProvider time)
 {
     /// <summary>WebSockets have connections of their own, which outlast a silence that fails requests.</summary>
-    public const int UpgradeLane = ClogRules.MaxConnections;
+    public const int UpgradeLane = ClogRules.MaxLanes;
+
+    /// <summary>How much longer a call waits for a further connection, if the first might fail it instead of delaying it.</summary>
+    private static readonly TimeSpan WaitBeforeRejection = TimeSpan.FromSeconds(1);
 
     private readonly H2cLane?[] _lanes = new H2cLane?[UpgradeLane + 1];
     private readonly Lock _creating = new();
@@ -27,6 +30,9 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
     /// <summary>The <see cref="ClogRules.Patience"/> of the first connection, which knows the distance.</summary>
     public TimeSpan Patience => _lanes[0]?.Load?.Patience ?? ClogRules.Patience(TimeSpan.Zero);
 
+    /// <summary>How long a call waits for a further connection, before it takes the first.</summary>
+    public TimeSpan WaitForFurther => _lanes[0]?.MayReject == true ? Patience + WaitBeforeRejection : Patience;
+
     /// <summary>Returns the lane for a new request. Use it only after entering this client.</summary>
     public H2cLane ChooseLane(bool isUpgrade)
     {
@@ -35,7 +41,7 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
         if (MeasureLoad(0) < ClogRules.Clogged || further.IsPaused)
             return GetLane(0);
 
-        Span<int> loads = stackalloc int[ClogRules.MaxConnections];
+        Span<int> loads = stackalloc int[ClogRules.MaxLanes];
         for (var index = 0; index < loads.Length; index++)
             loads[index] = MeasureLoad(index);
         return GetLane(ClogRules.Choose(loads));
@@ -83,7 +89,7 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
             Exit(wasAnswered: false);
     }
 
-    private int MeasureLoad(int index) => _lanes[index]?.Load?.Measure() ?? 0;
+    private int MeasureLoad(int index) => _lanes[index]?.MeasureLoad() ?? 0;
 
     private H2cLane GetLane(int index)
     {

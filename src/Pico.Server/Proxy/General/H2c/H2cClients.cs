@@ -68,7 +68,7 @@ internal sealed class H2cClients(ProxyOptions options, RouteTable routes, Upstre
 
         async ValueTask<Stream> OpenFurtherAsync(H2cClient client, H2cLane lane, int index, ActivityContext trace)
         {
-            var stream = await further.TakeAsync(index, client.Patience, trace);
+            var stream = await further.TakeAsync(index, client.WaitForFurther, trace);
             lane.Load = new(stream, client.Patience, time);
             return lane.Connections.Open(stream, new GreetedStream(stream));
         }

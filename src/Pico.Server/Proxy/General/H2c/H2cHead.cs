@@ -1,3 +1,4 @@
+using System.Net.Http.Headers;
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -5,6 +6,8 @@ using Microsoft.Net.Http.Headers;
 using Pico.Server.Observing;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.Requests;
+using Pico.Server.Proxy.Wire;
+using Pico.Tunnel.Http2;
 
 namespace Pico.Server.Proxy.General.H2c;
 
@@ -18,6 +21,7 @@ internal sealed class H2cHead : IForwardedSink
     private readonly List<(string Name, string? Value)> _changes = new(UsualChanges); // no value: remove the client's lines
     private readonly string _target;
     private readonly string? _host;
+    private readonly List<string>? _repeated; // the names that have several values
 
     /// <summary>Finds the changes for an admitted <paramref name="request"/>.</summary>
     public H2cHead(HttpContext context, KestrelHead copy, AdmittedRequest request, ForwardedTrail trail, RequestWatch? watch)
@@ -32,10 +36,14 @@ internal sealed class H2cHead : IForwardedSink
                 _changes.Add((copy.Names[i], null));
             if (replacement is not null)
                 _changes.Add((copy.Names[i], replacement));
+            if (i > 0 && copy.Names[i] == copy.Names[i - 1])
+                (_repeated ??= []).Add(copy.Names[i]);
         }
 
         if (request.NeedsLoopMember)
             _changes.Add((LoopCount.HeaderName, LoopCount.MemberOf(request.Endpoint!.EndpointId)));
+        if (request.NeedsLoopMember && head.Has(KnownHeader.CdnLoop))
+            (_repeated ??= []).Add(LoopCount.HeaderName);
         trail.Enumerate(this, head.Host, request.Rewrite is { ForwardsOnlyAddress: true });
         if (head.TakesTrailers)
             _changes.Add((HeaderNames.TE, "trailers"));
@@ -50,7 +58,7 @@ internal sealed class H2cHead : IForwardedSink
         foreach (var (name, value) in _changes)
         {
             if (value is null)
-                Remove(request, name);
+                FindHeaders(request, name)?.Remove(name);
         }
 
         foreach (var (name, value) in _changes)
@@ -58,6 +66,11 @@ internal sealed class H2cHead : IForwardedSink
             if (value is not null)
                 request.Headers.TryAddWithoutValidation(name, value);
         }
+
+        if (_repeated is null)
+            return;
+        foreach (var name in _repeated)
+            KeepApart(FindHeaders(request, name), name);
     }
 
     /// <inheritdoc/>
@@ -68,11 +81,20 @@ internal sealed class H2cHead : IForwardedSink
     }
 
     // .NET keeps fields about the content, such as Content-Language, apart, and throws if it is asked for them in the wrong place.
-    private static void Remove(HttpRequestMessage request, string name)
+    private static HttpHeaders? FindHeaders(HttpRequestMessage request, string name)
     {
         if (request.Headers.NonValidated.Contains(name))
-            request.Headers.Remove(name);
-        else if (request.Content?.Headers is { } content && content.NonValidated.Contains(name))
-            content.Remove(name);
+            return request.Headers;
+        return request.Content?.Headers is { } content && content.NonValidated.Contains(name) ? content : null;
+    }
+
+    // .NET's client would join the values with commas, at which gRPC services do not split them.
+    private static void KeepApart(HttpHeaders? headers, string name)
+    {
+        if (headers?.NonValidated[name] is not { Count: > 1 } values)
+            return;
+        var joined = string.Join(BudgetedConnections.ValueSeparator, values);
+        headers.Remove(name);
+        headers.TryAddWithoutValidation(name, joined);
     }
 }

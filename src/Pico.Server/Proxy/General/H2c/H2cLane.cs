@@ -19,4 +19,10 @@ internal sealed class H2cLane
 
     /// <summary>The load of its newest connection; null before the first.</summary>
     public ConnectionLoad? Load { get; set; }
+
+    /// <summary>True if the service may reject a new call for the sake of others.</summary>
+    public bool MayReject => Connections.HasBacklog || Load?.HasRejected == true;
+
+    /// <summary>Returns the load that a new call would meet.</summary>
+    public int MeasureLoad() => Load?.Measure(Connections.HasBacklog) ?? 0;
 }

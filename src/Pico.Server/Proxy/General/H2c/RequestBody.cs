@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http;
+using Pico.Server.Errors;
 using Pico.Server.Observing;
 
 namespace Pico.Server.Proxy.General.H2c;
@@ -34,6 +35,9 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
 
     /// <summary>True if all that was read of it could be sent once more.</summary>
     public bool IsRepeatable { get; private set; } = true;
+
+    /// <summary>True if it was not sent to its end, because trailers followed it.</summary>
+    public bool HasTrailers { get; private set; }
 
     /// <summary>Completes when nobody reads the client's body any more. Never fails.</summary>
     public Task Sending { get; private set; } = Task.CompletedTask;
@@ -88,9 +92,11 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     private async ValueTask<bool> SendPieceAsync(int turn, Stream service, CancellationToken cancellationToken)
     {
         var read = await ReadAsync();
+        // A service takes a body for whole when it has its length. So the last piece waits until it is known that no trailers follow.
+        var awaitsEnd = !read.IsCompleted && _taken + read.Buffer.Length == context.Request.ContentLength;
         if (read.IsCanceled || cancellationToken.IsCancellationRequested)
         {
-            AdvanceTo(read.Buffer.Start);
+            AdvanceTo(read.Buffer.Start, examined: awaitsEnd ? read.Buffer.End : null);
             clock.Token.ThrowIfCancellationRequested();
             // Only its end is missing. For one more byte, the stream would complain of the length instead.
             if (_taken == context.Request.ContentLength)
@@ -99,6 +105,20 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
             if (cancellationToken.IsCancellationRequested)
                 await service.WriteAsync(OneByte, cancellationToken);
             return false;
+        }
+
+        if (awaitsEnd)
+        {
+            AdvanceTo(read.Buffer.Start, examined: read.Buffer.End);
+            return false;
+        }
+
+        if (read.IsCompleted && RequestTrailers.HaveArrived(context))
+        {
+            AdvanceTo(read.Buffer.End);
+            HasTrailers = true;
+            clock.Fail(ProxyError.BadRequest);
+            throw new OperationCanceledException(clock.Token);
         }
 
         if (!TryTake(turn, read.Buffer))
@@ -165,11 +185,11 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     /// Gives a piece back. A fault of the client's fails the clock here too: Kestrel's HTTP/2 counts a piece only now,
     /// and throws for a client that has left before it cancels the request's token.
     /// </summary>
-    private void AdvanceTo(SequencePosition consumed)
+    private void AdvanceTo(SequencePosition consumed, SequencePosition? examined = null)
     {
         try
         {
-            _client.AdvanceTo(consumed);
+            _client.AdvanceTo(consumed, examined ?? consumed);
         }
         catch (Exception exception)
         {

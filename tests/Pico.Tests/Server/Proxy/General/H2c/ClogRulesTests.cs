@@ -22,6 +22,20 @@ public sealed class ClogRulesTests
     public void Call_TakesTheFirstThatIsNotClogged_OrElseTheLeastClogged(int expected, int[] loads) => Assert.Equal(expected, ClogRules.Choose(loads));
 
     [Theory]
+    [InlineData(20, 0, 20)]
+    [InlineData(20, 6, 26)]
+    [InlineData(20, 7, 20)]
+    [InlineData(ClogRules.MaxLanes, 0, 0)]
+    public void Connections_WithABacklog_DoNotCountAmongTheSeven(int withBacklog, int clogged, int expected)
+    {
+        var loads = new int[ClogRules.MaxLanes];
+        loads.AsSpan(0, withBacklog).Fill(ClogRules.Backlog);
+        loads.AsSpan(withBacklog, clogged).Fill(ClogRules.Clogged);
+
+        Assert.Equal(expected, ClogRules.Choose(loads));
+    }
+
+    [Theory]
     [InlineData(0, 250)]
     [InlineData(80, 570)]
     [InlineData(5000, 1250)]

@@ -1,0 +1,130 @@
+using System.Net;
+using System.Text;
+using Pico.IntegrationTests.Cluster;
+using Pico.IntegrationTests.Fixtures;
+
+namespace Pico.IntegrationTests.Traffic;
+
+/// <summary>Clients share Pico's connections to real HTTP/2 servers, and each gets what it would get on a connection of its own.</summary>
+[Slow]
+public sealed class SharedConnectionTests : IAsyncDisposable
+{
+    /// <summary>The flag and the length before each message of gRPC. It is all of an empty one.</summary>
+    private const int Prefix = 5;
+
+    private const int DownloadLength = 20 * (Prefix + 1_000_000);
+
+    /// <summary>More than the connections that an upstream offers beside clogged ones.</summary>
+    private const int StalledReaders = 9;
+
+    private readonly DisposableStack _parts = new();
+    private readonly TempFolder _folder = new();
+    private readonly List<HttpClient> _clients = [];
+    private Uri _proxy = null!;
+    private AgentProcess _agent = null!;
+    private int _orders;
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Theory(Timeout = 300_000)]
+    [InlineData("Tomcat", false)]
+    [InlineData("Tomcat", true)]
+    [InlineData("Node.js", false)]
+    [InlineData("Node.js with TLS", true)]
+    [InlineData("grpc-js", false)]
+    [InlineData("Go", true)]
+    [InlineData("C core", false)]
+    public async Task SlowSmallStalledAndLongCalls_BesideEachOther_AllSucceed_AndNoPostArrivesTwice(string server, bool isRelayed)
+    {
+        await StartAsync(server, isRelayed);
+
+        // No download runs yet, which would make up for the frames that Tomcat counts as abuse.
+        using var ticks = await CallAsync("ticks");
+        for (var order = 0; order < 20; order++)
+            await OrderAsync();
+        Assert.Equal(10 * (Prefix + "tick".Length), (await ticks.Content.ReadAsByteArrayAsync(Cancel)).Length);
+
+        using var moreTicks = await CallAsync("ticks");
+        using var pause = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+        var slow = DownloadAsync(await CallAsync("download"), pause.Token);
+        var stalled = new List<HttpResponseMessage>();
+        while (stalled.Count < StalledReaders)
+        {
+            await OrderAsync();
+            stalled.Add(await CallAsync("download"));
+        }
+
+        await Task.Delay(TimeSpan.FromSeconds(2), TimeProvider.System, Cancel); // all buffers fill
+        for (var order = 0; order < 10; order++)
+            await OrderAsync();
+        await pause.CancelAsync();
+        Assert.All(await Task.WhenAll([slow, .. stalled.Select(response => DownloadAsync(response, pause.Token))]), read => Assert.Equal(DownloadLength, read));
+        Assert.Equal(10 * (Prefix + "tick".Length), (await moreTicks.Content.ReadAsByteArrayAsync(Cancel)).Length);
+        await OrderAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _clients.ForEach(client => client.Dispose());
+        await _parts.DisposeAsync();
+        _folder.Dispose();
+    }
+
+    /// <summary>Reads slowly until <paramref name="hurry"/> fires. Returns the length.</summary>
+    private static async Task<int> DownloadAsync(HttpResponseMessage response, CancellationToken hurry)
+    {
+        await using var body = await response.Content.ReadAsStreamAsync(Cancel);
+        var piece = new byte[16 * 1024];
+        var length = 0;
+        while (await body.ReadAsync(piece, Cancel) is > 0 and var read)
+        {
+            length += read;
+            if (!hurry.IsCancellationRequested)
+                await Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System, Cancel);
+        }
+
+        return length;
+    }
+
+    private async Task StartAsync(string server, bool isRelayed)
+    {
+        var address = await new ShopService(_parts, _folder).StartAsync(server);
+        IReadOnlyList<ServerProcess> servers = isRelayed
+            ? _parts.Add(await ClusterProcesses.StartAsync()).Nodes
+            : [_parts.Add(await ServerProcess.StartAsync())];
+        _agent = _parts.Add(await AgentProcess.StartAsync(servers[0].Upstream, $"shop/{address}", "--connections", "1"));
+        await ServerProcess.WaitUntilKnownAsync(servers, "shop");
+        _proxy = servers[^1].Proxy;
+    }
+
+    /// <summary>Sends a small POST with repeated metadata. The service counts these, and returns the values that it got.</summary>
+    private async Task OrderAsync()
+    {
+        // .NET's client would join the values.
+        var response = await Curl.RunAsync(
+            [
+                "--http2-prior-knowledge", "-H", "x-pico-endpoint: shop", "-H", "content-type: application/grpc", "-H", "te: trailers",
+                "-H", "role: reader", "-H", "role: writer", "--data-binary", "@-", $"{_proxy}shop/order",
+            ],
+            input => input.WriteAsync(new byte[Prefix]).AsTask());
+
+        Assert.Equal($"{++_orders} reader|writer", Encoding.ASCII.GetString(response.Succeeded().Body.AsSpan(Prefix)));
+    }
+
+    /// <summary>Begins a call from a client with a connection of its own.</summary>
+    private async Task<HttpResponseMessage> CallAsync(string method)
+    {
+        var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        _clients.Add(client);
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"{_proxy}shop/{method}")
+        {
+            Headers = { { "x-pico-endpoint", "shop" }, { "te", "trailers" } },
+            Content = new ByteArrayContent(new byte[Prefix]) { Headers = { ContentType = new("application/grpc") } },
+            Version = HttpVersion.Version20,
+            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        var response = await client.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, Cancel);
+        Assert.True(response.StatusCode == HttpStatusCode.OK, $"{response}\n{_agent.Process.LastLines()}");
+        return response;
+    }
+}
