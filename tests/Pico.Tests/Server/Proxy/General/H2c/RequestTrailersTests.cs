@@ -98,7 +98,8 @@ public sealed class RequestTrailersTests : IAsyncLifetime
     private async Task<Http2Client> BeginAsync(params (string, string)[] fields)
     {
         var client = await Http2Client.ConnectAsync(new(IPAddress.Loopback, _server.Url.Port));
-        await client.SendHeadAsync(1, [(":method", "PUT"), (":scheme", "http"), (":authority", "rpc.example.com"), (":path", "/"), .. fields], endStream: false);
+        (string, string)[] head = [(":method", "PUT"), (":scheme", "http"), (":authority", "rpc.example.com"), (":path", "/"), .. fields];
+        await client.SendHeadAsync(1, head, endStream: false);
         return client;
     }
 }
