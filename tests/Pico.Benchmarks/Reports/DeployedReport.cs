@@ -3,15 +3,17 @@ using Pico.Benchmarks.Targets;
 
 namespace Pico.Benchmarks.Reports;
 
-/// <summary>Compares the deployed targets with as many nginx in a row.</summary>
+/// <summary>Compares the deployed targets with as many nginx and HAProxy in a row.</summary>
 internal static class DeployedReport
 {
-    private static readonly string[] Columns = ["workload", "Pico", "ratio to two nginx", "relayed", "ratio to three nginx"];
+    private static readonly string[] Columns =
+        ["workload", "Pico", "to two nginx", "to two HAProxy", "relayed", "to three nginx", "to three HAProxy"];
 
     /// <summary>Each target of Pico, and what it is compared with.</summary>
-    public static IReadOnlyList<(string Pico, string Nginx)> Pairs { get; } = [(Deployed.OneNode, Deployed.TwoNginx), (Deployed.Relayed, Deployed.ThreeNginx)];
+    public static IReadOnlyList<(string Pico, string Nginx, string HAProxy)> Comparisons { get; } =
+        [(Deployed.OneNode, Deployed.TwoNginx, Deployed.TwoHAProxy), (Deployed.Relayed, Deployed.ThreeNginx, Deployed.ThreeHAProxy)];
 
-    /// <summary>The table of <c>docs/benchmarks.md</c>; null unless all four targets had one of its loads.</summary>
+    /// <summary>The table of <c>docs/benchmarks.md</c>; null unless all six targets had one of its loads.</summary>
     public static string? Markdown(IReadOnlyList<Measurement> measurements)
     {
         string[][] rows = [.. DeployedLoad.All.Select(load => Row(measurements, load)).OfType<string[]>()];
@@ -27,13 +29,13 @@ internal static class DeployedReport
     private static string[]? Row(IReadOnlyList<Measurement> measurements, DeployedLoad load)
     {
         List<string> cells = [load.Title];
-        foreach (var pair in Pairs)
+        foreach (var targets in Comparisons)
         {
-            if (Find(pair.Pico) is not { } pico || Find(pair.Nginx) is not { } nginx)
+            if (Find(targets.Pico) is not { } pico || Find(targets.Nginx) is not { } nginx || Find(targets.HAProxy) is not { } haproxy)
                 return null;
-            var ratio = pico.TotalCpuPer1000 / nginx.TotalCpuPer1000;
             cells.Add(pico.IsBulk ? Text(pico.TotalCpuPerGigabyte, "0.0") + " s/GB" : Text(pico.TotalCpuPer1000 * 1000, "0") + " µs");
-            cells.Add(Text(ratio, "0.0"));
+            cells.Add(Text(pico.TotalCpuPer1000 / nginx.TotalCpuPer1000, "0.0"));
+            cells.Add(Text(pico.TotalCpuPer1000 / haproxy.TotalCpuPer1000, "0.0"));
         }
 
         return [.. cells];

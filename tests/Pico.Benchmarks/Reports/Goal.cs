@@ -29,7 +29,7 @@ internal sealed record Goal(string Text, string Required, string Aimed, string M
                 goals.Add(AtMost($"{text}, `{target}` against `{yardstick}`", value(own) / value(other), required, aimed, " ×", "0.00"));
         }
 
-        foreach (var (pico, nginx) in DeployedReport.Pairs)
+        foreach (var (pico, nginx, _) in DeployedReport.Comparisons)
         {
             foreach (var load in DeployedLoad.All)
             {

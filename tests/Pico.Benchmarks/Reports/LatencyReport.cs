@@ -15,6 +15,8 @@ internal static class LatencyReport
         (Deployed.Relayed, "relayed, through two servers"),
         (Deployed.TwoNginx, "through two nginx"),
         (Deployed.ThreeNginx, "through three nginx"),
+        (Deployed.TwoHAProxy, "through two HAProxy"),
+        (Deployed.ThreeHAProxy, "through three HAProxy"),
     ];
 
     /// <summary>The table of <c>docs/benchmarks.md</c>; null unless the service itself had small requests on one connection.</summary>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Pico.Benchmarks.Targets;
 
-/// <summary>Starts Pico as people deploy it, and as many nginx in a row with TLS on the same hops.</summary>
+/// <summary>Starts Pico as people deploy it, and as many nginx or HAProxy in a row with TLS on the same hops.</summary>
 internal static class Deployed
 {
     /// <summary>The target with one node.</summary>
@@ -16,6 +16,12 @@ internal static class Deployed
 
     /// <summary>What <see cref="Relayed"/> is compared with.</summary>
     public const string ThreeNginx = "three-nginx";
+
+    /// <inheritdoc cref="TwoNginx"/>
+    public const string TwoHAProxy = "two-haproxy";
+
+    /// <inheritdoc cref="ThreeNginx"/>
+    public const string ThreeHAProxy = "three-haproxy";
 
     /// <summary>Clients use TLS, and the agent <c>wss://</c> and a token. With a relay, the tunnels end at a second node.</summary>
     public static RunningTarget StartPico(TargetContext context, bool hasRelay)
@@ -54,14 +60,14 @@ internal static class Deployed
     }
 
     /// <summary>Every hop but the one to the service has TLS.</summary>
-    public static RunningTarget StartNginx(string name, TargetContext context, int count)
+    public static RunningTarget StartChain(string name, TargetContext context, int count, HopStarter startHop)
     {
         var ports = Ports.Free((2 * count) + 1);
         var services = new HopPorts(context.ServicePort, ports[^1], context.ServicePort);
         HopPorts[] hops = [.. ports[..^1].Chunk(2).Select(two => new HopPorts(two[0], two[0], two[1]))];
         BackgroundProcess[] processes =
         [
-            .. hops.Select((own, i) => NginxProcess.StartHop($"hop {i + 1}", context, own, hops.ElementAtOrDefault(i + 1) ?? services, i == count - 1)),
+            .. hops.Select((own, i) => startHop($"hop {i + 1}", context, own, hops.ElementAtOrDefault(i + 1) ?? services, i == count - 1)),
         ];
         return new RunningTarget(name, hops[0].Http, processes)
         {
@@ -72,5 +78,13 @@ internal static class Deployed
     }
 }
 
-/// <summary>Where an nginx or the services take each protocol.</summary>
-internal sealed record HopPorts(int Http, int Grpc, int Tcp);
+/// <summary>Starts one proxy of a chain.</summary>
+internal delegate BackgroundProcess HopStarter(string name, TargetContext context, HopPorts own, HopPorts next, bool isLast);
+
+/// <summary>Where a proxy or the services take each protocol.</summary>
+internal sealed record HopPorts(int Http, int Grpc, int Tcp)
+{
+    /// <summary>The ports' placeholders in a hop's configuration, with their values.</summary>
+    public (string Key, string Value)[] Describe(HopPorts next) =>
+        [("@HTTP@", $"{Http}"), ("@TCP@", $"{Tcp}"), ("@NEXT_HTTP@", $"{next.Http}"), ("@NEXT_GRPC@", $"{next.Grpc}"), ("@NEXT_TCP@", $"{next.Tcp}")];
+}

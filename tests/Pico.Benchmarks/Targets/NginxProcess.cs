@@ -17,10 +17,11 @@ internal static class NginxProcess
     /// <summary>A proxy that takes TLS, and uses TLS to <paramref name="next"/> unless it is the last before the services.</summary>
     public static BackgroundProcess StartHop(string name, TargetContext context, HopPorts own, HopPorts next, bool isLast) => Start(
         "hop", name, context.Workspace,
-        ("@HTTP@", Text(own.Http)), ("@TCP@", Text(own.Tcp)),
-        ("@NEXT_HTTP@", Text(next.Http)), ("@NEXT_GRPC@", Text(next.Grpc)), ("@NEXT_TCP@", Text(next.Tcp)),
-        ("@CERTIFICATE@", context.Workspace.Credentials.Certificate), ("@KEY@", context.Workspace.Credentials.Key),
-        ("@S@", isLast ? "" : "s"), ("@ON@", isLast ? "off" : "on"));
+        [
+            .. own.Describe(next),
+            ("@CERTIFICATE@", context.Workspace.Credentials.Certificate), ("@KEY@", context.Workspace.Credentials.Key),
+            ("@S@", isLast ? "" : "s"), ("@ON@", isLast ? "off" : "on"),
+        ]);
 
     /// <summary>A reverse proxy in front of the service, or of another one; <paramref name="name"/> tells the processes apart.</summary>
     public static BackgroundProcess StartProxy(string name, Workspace workspace, int port, int servicePort) =>
@@ -42,9 +43,7 @@ internal static class NginxProcess
 
     private static BackgroundProcess Start(string role, string name, Workspace workspace, params ReadOnlySpan<(string Key, string Value)> values)
     {
-        var configuration = File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Nginx", role + ".conf"));
-        foreach (var (key, value) in values)
-            configuration = configuration.Replace(key, value, StringComparison.Ordinal);
+        var configuration = ConfigurationTemplate.Fill($"Nginx/{role}.conf", values);
         var prefix = Directory.CreateDirectory(Path.Combine(workspace.Temporary, $"{role}-{Path.GetRandomFileName()}")).FullName;
         return BackgroundProcess.StartDaemon(name, NginxService.Prepare(prefix, configuration));
     }

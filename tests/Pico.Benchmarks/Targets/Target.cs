@@ -17,9 +17,11 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
     /// <summary>Every target, in the order in which they take turns.</summary>
     public static IReadOnlyList<Target> All { get; } =
     [
-        AsDeployed(Deployed.TwoNginx, "two nginx in a row, with TLS before each", needsPico: false, c => Deployed.StartNginx(Deployed.TwoNginx, c, 2)),
+        AsChain(Deployed.TwoNginx, "two nginx", 2, NginxProcess.StartHop),
+        AsChain(Deployed.TwoHAProxy, "two HAProxy", 2, HAProxyProcess.StartHop),
         AsDeployed(Deployed.OneNode, "Pico with TLS for clients, wss:// and a token", needsPico: true, c => Deployed.StartPico(c, hasRelay: false)),
-        AsDeployed(Deployed.ThreeNginx, "three nginx in a row, with TLS before each", needsPico: false, c => Deployed.StartNginx(Deployed.ThreeNginx, c, 3)),
+        AsChain(Deployed.ThreeNginx, "three nginx", 3, NginxProcess.StartHop),
+        AsChain(Deployed.ThreeHAProxy, "three HAProxy", 3, HAProxyProcess.StartHop),
         AsDeployed(Deployed.Relayed, "the same Pico, whose tunnels end at a second node", needsPico: true, c => Deployed.StartPico(c, hasRelay: true)),
         new("direct", "the service itself, for orientation", NeedsPico: false, context =>
             new RunningTarget("direct", context.ServicePort, [])),
@@ -42,6 +44,9 @@ internal sealed record Target(string Name, string Description, bool NeedsPico, F
 
     private static Target AsDeployed(string name, string description, bool needsPico, Func<TargetContext, RunningTarget> start) =>
         new(name, description, needsPico, start) { IsDeployed = true };
+
+    private static Target AsChain(string name, string proxies, int count, HopStarter startHop) =>
+        AsDeployed(name, $"{proxies} in a row, with TLS before each", needsPico: false, context => Deployed.StartChain(name, context, count, startHop));
 
     private static RunningTarget StartNginx(TargetContext context)
     {

@@ -20,9 +20,9 @@ internal static class RunVerb
 
     private static readonly Scenario[] EveryScenario = [.. Scenario.All, .. Scenario.DeployedOnly];
 
-    private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once: about two minutes, and rough." };
+    private static readonly Option<bool> Quick = new("--quick") { Description = "Fewer loads, one second each, once: about three minutes, and rough." };
     private static readonly Option<string[]> Targets = CommonOptions.Names(
-        "--targets", "Targets", Target.All.Select(target => target.Name), byDefault: "the first four, which have TLS");
+        "--targets", "Targets", Target.All.Select(target => target.Name), byDefault: "the first six, which have TLS");
     private static readonly Option<string[]> Scenarios = CommonOptions.Names(
         "--scenarios", "Scenarios",
         EveryScenario.Select(scenario => scenario.Name).Concat([ColdStart.Name, TcpPort.Name, ClientProxyTransfer.Name, ApplicationWays.Name]),
@@ -95,7 +95,7 @@ internal static class RunVerb
         var (section, table) = LatencyReport.Markdown(measurements) is { } latency ? ("latency", latency) : ("deployed", DeployedReport.Markdown(measurements));
         Console.WriteLine(table);
         if (writesDocs)
-            PageSections.Write(workspace, section, table ?? throw new BenchmarkException("--write-docs needs the four deployed targets."), parsed, time);
+            PageSections.Write(workspace, section, table ?? throw new BenchmarkException("--write-docs needs the six deployed targets."), parsed, time);
         Console.WriteLine($"{time.GetElapsedTime(start).TotalSeconds:N0} s");
         var missed = ListMissedGuards(measurements);
         for (var run = 2; run <= GuardRuns && missed.Length > 0; run++)

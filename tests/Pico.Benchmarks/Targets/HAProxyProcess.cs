@@ -1,0 +1,23 @@
+namespace Pico.Benchmarks.Targets;
+
+/// <summary>Starts HAProxy with the committed configuration.</summary>
+internal static class HAProxyProcess
+{
+    private const string Http2OverTls = "ssl alpn h2";
+
+    /// <inheritdoc cref="NginxProcess.StartHop"/>
+    public static BackgroundProcess StartHop(string name, TargetContext context, HopPorts own, HopPorts next, bool isLast)
+    {
+        var path = Path.Combine(context.Workspace.Temporary, $"haproxy-{own.Http}.cfg");
+        File.WriteAllText(path, ConfigurationTemplate.Fill(
+            "HAProxy/hop.cfg",
+            [
+                .. own.Describe(next),
+                ("@CERTIFICATE@", context.Workspace.Credentials.Certificate),
+                ("@HTTP_OPTIONS@", isLast ? "" : Http2OverTls),
+                ("@GRPC_OPTIONS@", isLast ? "proto h2" : Http2OverTls),
+                ("@TCP_OPTIONS@", isLast ? "" : "ssl"),
+            ]));
+        return BackgroundProcess.StartDaemon(name, [Tool.HAProxy.Require(), "-db", "-f", path]);
+    }
+}
