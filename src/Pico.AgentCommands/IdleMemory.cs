@@ -16,9 +16,6 @@ internal static class IdleMemory
     /// <summary>At rest it is looked at as often as the tunnels are probed, so that one wake-up serves both.</summary>
     private static readonly TimeSpan RestInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a check at rest waits for a tunnel's probe. One that is out of step drifts by this much each time, until the two meet.</summary>
-    private static readonly TimeSpan RestSlack = TimeSpan.FromSeconds(2);
-
     /// <summary>An idle agent allocates less than this, even as a sidecar that polls files and answers probes.</summary>
     private const long IdleBytesPerSecond = 16 * 1024;
 
@@ -49,7 +46,7 @@ internal static class IdleMemory
             last = allocated;
             lastAt = time.GetTimestamp();
             if (isAtRest)
-                TimerThread.ChangeWithSlack(timer!, RestInterval, RestSlack);
+                TimerThread.ChangeInStep(timer!, RestInterval);
             else
                 timer!.Change(Interval, Timeout.InfiniteTimeSpan);
         }

@@ -11,9 +11,9 @@ public sealed class TimerThread(string name) : TimeProvider
     private static TimerThread? _forTunnels;
     private static TimerThread? _forFiles;
 
-    private readonly object _gate = new(); // a monitor, on which the thread waits
+    private readonly Lock _gate = new();
     private readonly List<Entry> _armed = []; // _gate guards this field and the next two
-    private bool _isStarted;
+    private Alarm? _alarm; // null until the thread starts
     private TimeSpan _wakesAt = TimeSpan.MinValue; // MinValue while the thread is awake
 
     private TimeSpan Now => GetElapsedTime(0);
@@ -30,17 +30,20 @@ public sealed class TimerThread(string name) : TimeProvider
     public static TimeProvider ForFiles(TimeProvider time) => time == System ? _forFiles ?? time : time;
 
     /// <summary>
-    /// Sets a timer to fire once after <paramref name="dueTime"/>. On a timer thread, it waits up to <paramref name="slack"/> longer for another timer,
-    /// so that both share one wake-up.
+    /// Sets a timer to fire once, at the latest after <paramref name="dueTime"/>. On a timer thread, it joins any wake-up in the second half of that time.
+    /// So timers with the same interval fall into step, and then share one wake-up.
     /// </summary>
-    public static void ChangeWithSlack(ITimer timer, TimeSpan dueTime, TimeSpan slack)
+    public static void ChangeInStep(ITimer timer, TimeSpan dueTime)
     {
         ArgumentNullException.ThrowIfNull(timer);
         if (timer is Entry entry)
-            entry.ChangeWithSlack(dueTime, slack);
+            entry.ChangeInStep(dueTime);
         else
             timer.Change(dueTime, Timeout.InfiniteTimeSpan);
     }
+
+    /// <summary>True if the timer was waiting on a timer thread, and now neither fires nor wakes that thread.</summary>
+    public static bool TryCancel(ITimer? timer) => timer is Entry entry && entry.TryCancel();
 
     /// <summary>Makes a timer. Disposing of it does not wait for a callback that is running.</summary>
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
@@ -50,7 +53,7 @@ public sealed class TimerThread(string name) : TimeProvider
         return timer;
     }
 
-    private bool Change(Entry timer, TimeSpan dueTime, TimeSpan period, bool isLast, TimeSpan slack = default)
+    private bool Change(Entry timer, TimeSpan dueTime, TimeSpan period, bool isLast, TimeSpan? lead = null)
     {
         lock (_gate)
         {
@@ -59,49 +62,80 @@ public sealed class TimerThread(string name) : TimeProvider
             (timer.Period, timer.IsDisposed) = (period, isLast);
             _armed.Remove(timer);
             if (dueTime != Timeout.InfiniteTimeSpan)
-                Arm(timer, dueTime, slack);
+                Arm(timer, dueTime, lead);
+            return true;
+        }
+    }
+
+    private bool TryCancel(Entry timer)
+    {
+        lock (_gate)
+        {
+            if (!_armed.Remove(timer))
+                return false;
+            if (_wakesAt != TimeSpan.MinValue && FindNext() > _wakesAt)
+                WakeAt(FindNext());
             return true;
         }
     }
 
     /// <summary>The caller holds <c>_gate</c>.</summary>
-    private void Arm(Entry timer, TimeSpan delay, TimeSpan slack = default)
+    private void Arm(Entry timer, TimeSpan delay, TimeSpan? lead = null)
     {
-        var due = Now + delay;
-        timer.Earliest = due - (delay / 10);
-        timer.Latest = due + slack;
+        timer.Due = Now + delay;
+        timer.Earliest = timer.Due - (lead ?? (delay / 10));
         _armed.Add(timer);
-        if (timer.Latest < _wakesAt)
-            Monitor.Pulse(_gate);
-        if (!_isStarted)
-            new Thread(Run) { Name = name, IsBackground = true }.UnsafeStart();
-        _isStarted = true;
+        if (timer.Due < _wakesAt)
+            WakeAt(timer.Due);
+        if (_alarm is not null)
+            return;
+        var alarm = Alarm.Create();
+        new Thread(() => Run(alarm)) { Name = name, IsBackground = true }.UnsafeStart();
+        _alarm = alarm;
     }
 
-    private void Run()
+    /// <summary>The caller holds <c>_gate</c>.</summary>
+    private TimeSpan FindNext()
+    {
+        var next = TimeSpan.MaxValue;
+        foreach (var timer in _armed)
+            next = timer.Due < next ? timer.Due : next;
+        return next;
+    }
+
+    /// <summary>The caller holds <c>_gate</c>.</summary>
+    private void WakeAt(TimeSpan time)
+    {
+        _wakesAt = time;
+        _alarm!.Set(time - Now);
+    }
+
+    private void Run(Alarm alarm)
     {
         while (true)
-            TakeNext().Fire();
+        {
+            if (TakeDue() is { } timer)
+                timer.Fire();
+            else
+                alarm.Wait();
+        }
     }
 
-    private Entry TakeNext()
+    /// <summary>Returns a timer that may fire. If there is none, it sets the alarm.</summary>
+    private Entry? TakeDue()
     {
         lock (_gate)
         {
-            while (true)
+            var now = Now;
+            _wakesAt = TimeSpan.MinValue;
+            foreach (var timer in _armed)
             {
-                var (now, next) = (Now, TimeSpan.MaxValue);
-                foreach (var timer in _armed)
-                {
-                    if (timer.Earliest <= now)
-                        return Take(timer);
-                    next = timer.Latest < next ? timer.Latest : next;
-                }
-
-                _wakesAt = next;
-                Monitor.Wait(_gate, (int)Math.Min(Math.Ceiling((next - now).TotalMilliseconds), int.MaxValue));
-                _wakesAt = TimeSpan.MinValue;
+                if (timer.Earliest <= now)
+                    return Take(timer);
             }
+
+            WakeAt(FindNext());
+            return null;
         }
     }
 
@@ -119,7 +153,7 @@ public sealed class TimerThread(string name) : TimeProvider
     {
         public TimeSpan Earliest { get; set; }
 
-        public TimeSpan Latest { get; set; }
+        public TimeSpan Due { get; set; }
 
         public TimeSpan Period { get; set; }
 
@@ -129,7 +163,9 @@ public sealed class TimerThread(string name) : TimeProvider
 
         public bool Change(TimeSpan dueTime, TimeSpan period) => thread.Change(this, dueTime, period, isLast: false);
 
-        public void ChangeWithSlack(TimeSpan dueTime, TimeSpan slack) => thread.Change(this, dueTime, Timeout.InfiniteTimeSpan, isLast: false, slack);
+        public void ChangeInStep(TimeSpan dueTime) => thread.Change(this, dueTime, Timeout.InfiniteTimeSpan, isLast: false, lead: dueTime / 2);
+
+        public bool TryCancel() => thread.TryCancel(this);
 
         public void Dispose() => thread.Change(this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan, isLast: true);
 

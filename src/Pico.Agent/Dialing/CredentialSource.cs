@@ -23,7 +23,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     private readonly Lock _reading = new();
     private volatile Credential _current = new(token);
     private readonly RepeatedMessage _unreadable = new(time);
-    private Credential? _warned;
+    private volatile Credential? _warned;
     private volatile string? _malformed; // written under _reading; why the file is of no use, while an earlier token is kept
     private volatile TokenTrial? _trial; // written under _reading
     private volatile LastRead? _lastRead; // written under _reading; null unless the file's stamp stands for the current token
@@ -46,7 +46,7 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     /// <summary>Gives the credential as it is now. Throws <see cref="TunnelException"/> when the file has none.</summary>
     public Task<Credential> ReadAsync(CancellationToken cancellationToken) =>
         // A pipe or a slow mount must not hold the thread that serves sockets.
-        file.Length == 0 || IsUnchanged() ? Task.FromResult(_current) : Task.Run(Read, cancellationToken).WaitAsync(cancellationToken);
+        file.Length == 0 || (IsAskedOften && IsUnchanged()) ? Task.FromResult(_current) : Task.Run(Read, cancellationToken).WaitAsync(cancellationToken);
 
     /// <summary>Follows the file until <paramref name="stop"/>.</summary>
     public async Task WatchAsync(CancellationToken stop)
@@ -54,26 +54,30 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
         if (file.Length == 0)
             return;
         _stop = stop;
-        using var watcher = new FileWatcher(PollInterval, time, Poll);
+        using var watcher = new FileWatcher(PollInterval, time, Poll, IsPollNeedless);
         await Task.Delay(Timeout.InfiniteTimeSpan, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     // The kernel does not learn by itself what another machine writes to a network's file. So a stamp counts only until the next poll would be due.
     private bool IsUnchanged() => _lastRead is { } last && time.GetElapsedTime(last.At) < PollInterval && FileStamp.TryTake(file) == last.Stamp;
 
+    private bool IsPollNeedless() => _lastRead is { IsLocal: true } last && !IsWarningDue(_current) && FileStamp.TryTake(file) == last.Stamp;
+
+    private bool IsWarningDue(Credential current) => _warned != current && current.Expires - time.GetUtcNow() < WarnBefore;
+
     private Credential Read()
     {
         lock (_reading)
         {
             (_lastRead, _malformed) = (null, null);
-            var stamp = IsAskedOften ? FileStamp.TryTake(file) : null; // first, so that a change during the reading shows
+            var stamp = FileStamp.TryTake(file); // first, so that a change during the reading shows
             var read = ReadFile();
             if (read != _trial?.Candidate.Token)
                 EndTrial();
             var former = _current;
             if (read == former.Token)
             {
-                _lastRead = stamp is null ? null : new LastRead(stamp.Value, time.GetTimestamp());
+                _lastRead = stamp is null || _malformed is not null ? null : new LastRead(stamp.Value, time.GetTimestamp(), FileStamp.IsLocal(file));
                 return former;
             }
 
@@ -135,10 +139,10 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
                 _unreadable.Clear();
             else if (_unreadable.ShouldSay(malformed))
                 LogMalformed(malformed);
-            if (_trial is not null || current.Expires is not { } expires || expires - time.GetUtcNow() >= WarnBefore || _warned == current)
+            if (_trial is not null || !IsWarningDue(current))
                 return;
             _warned = current;
-            LogExpires(file, expires);
+            LogExpires(file, current.Expires!.Value);
         }
         catch (Exception e)
         {
@@ -161,5 +165,5 @@ internal sealed partial class CredentialSource(string token, string file, TimePr
     [LoggerMessage(3118, LogLevel.Error, "{Problem}")]
     private partial void LogMalformed(string problem);
 
-    private sealed record LastRead(FileStamp Stamp, long At);
+    private sealed record LastRead(FileStamp Stamp, long At, bool IsLocal);
 }

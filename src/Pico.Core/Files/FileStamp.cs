@@ -13,9 +13,13 @@ public readonly record struct FileStamp(ulong Device, ulong Inode, DateTimeOffse
     private const long OpenAt2 = 437; // the syscall number on all architectures; glibc has no wrapper
     private const ulong OnlyPath = 0x200000 | 0x80000; // O_PATH | O_CLOEXEC
     private const ulong OnlyFromCache = 0x20; // RESOLVE_CACHED
+    private const int StatFsWords = 15; // struct statfs begins with the file system's type
 
     // musl has statx only since 1.2.5, so check that libc exports it.
     private static readonly bool HasStatx = OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "statx", out _);
+
+    /// <summary>The types of ext4, XFS, Btrfs, ZFS, tmpfs, ramfs and overlayfs.</summary>
+    private static ReadOnlySpan<long> LocalFileSystems => [0xEF53, 0x58465342, 0x9123683E, 0x2FC12FC1, 0x01021994, 0x858458F6, 0x794C7630];
 
     /// <summary>A second change within this time could get the same stamp. The kernel's clock is coarse, and some file systems count in seconds.</summary>
     private TimeSpan Resolution => ChangedAt.Ticks % TimeSpan.TicksPerSecond == 0 ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(50);
@@ -36,6 +40,21 @@ public readonly record struct FileStamp(ulong Device, ulong Inode, DateTimeOffse
         using var file = new SafeFileHandle(descriptor, ownsHandle: true);
         return FileKind.StampOf((int)descriptor) is { } stamp && TimeProvider.System.GetUtcNow() - stamp.ChangedAt >= stamp.Resolution ? stamp : null;
     }
+
+    /// <summary>
+    /// True if <paramref name="path"/> is on a file system that only this kernel writes to, so that its stamp shows each change at once. This call may block.
+    /// </summary>
+    public static bool IsLocal(string path)
+    {
+        if (!HasStatx || !Environment.Is64BitProcess)
+            return false;
+        var status = new long[StatFsWords];
+        return StatFs(Encoding.UTF8.GetBytes(path + '\0'), status) == 0 && LocalFileSystems.Contains(status[0]);
+    }
+
+    [DllImport("libc", EntryPoint = "statfs")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
+    private static extern int StatFs(byte[] path, [Out] long[] status);
 
     [DllImport("libc", EntryPoint = "syscall")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

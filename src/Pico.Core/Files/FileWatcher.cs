@@ -12,6 +12,7 @@ public sealed class FileWatcher : IDisposable
     private readonly Action _poll;
     private readonly TimeProvider _time;
     private readonly ITimer _interval;
+    private readonly ITimer? _check;
     private readonly List<FileSystemWatcher> _folders = [];
     private ITimer? _settling;
     private int _isSettling;
@@ -28,6 +29,25 @@ public sealed class FileWatcher : IDisposable
         (_poll, _time) = (poll, time);
         _interval = TimerThread.ForFiles(time).CreateTimer(_ => Poll(), null, interval, interval);
         Requested += Poll;
+    }
+
+    /// <summary>Starts to watch, and skips a call while <paramref name="isUnchanged"/> says that it is needless. The check shares the tunnels' wake-ups.</summary>
+    /// <param name="interval">The longest time between checks.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="poll">Reads the files and applies them. It must not throw.</param>
+    /// <param name="isUnchanged">It must neither block nor throw.</param>
+    public FileWatcher(TimeSpan interval, TimeProvider time, Action poll, Func<bool> isUnchanged)
+        : this(Timeout.InfiniteTimeSpan, time, poll)
+    {
+        _check = TimerThread.For(time).CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        TimerThread.ChangeInStep(_check, interval);
+
+        void Check()
+        {
+            TimerThread.ChangeInStep(_check!, interval);
+            if (!isUnchanged())
+                _interval.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+        }
     }
 
     // Static, because SIGHUP applies to the whole process.
@@ -65,6 +85,7 @@ public sealed class FileWatcher : IDisposable
     {
         _isDisposed = true;
         Requested -= Poll;
+        _check?.Dispose();
         _interval.Dispose();
         foreach (var folder in _folders)
             folder.Dispose();

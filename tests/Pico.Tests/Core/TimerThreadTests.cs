@@ -43,17 +43,35 @@ public sealed class TimerThreadTests
     }
 
     [Fact(Timeout = 180_000)]
-    public async Task Timer_WithSlack_SharesAnotherTimersWakeUp_OrFiresWhenTheSlackEnds()
+    public async Task Timer_InStep_JoinsAWakeUpInItsSecondHalf_ButNoEarlierOne()
     {
-        await using var patient = Create("patient", Never);
-        TimerThread.ChangeWithSlack(patient, TimeSpan.FromMilliseconds(10), slack: TimeSpan.FromDays(1));
-        await using var other = Create("other", TimeSpan.FromMilliseconds(50));
+        await using var inStep = Create("in step", Never);
+        var began = _timers.GetTimestamp();
+        TimerThread.ChangeInStep(inStep, TimeSpan.FromSeconds(2));
+        await using var other = Create("other", TimeSpan.FromSeconds(1.2));
+        await using var early = _timers.CreateTimer(_ => { }, null, TimeSpan.Zero, Never);
 
-        Assert.Equal("patient", await NextAsync());
+        Assert.Equal("in step", await NextAsync());
+        Assert.True(_timers.GetElapsedTime(began) >= TimeSpan.FromSeconds(1));
         Assert.Equal("other", await NextAsync());
 
-        TimerThread.ChangeWithSlack(patient, TimeSpan.FromMilliseconds(10), slack: TimeSpan.FromMilliseconds(10));
-        Assert.Equal("patient", await NextAsync());
+        TimerThread.ChangeInStep(inStep, TimeSpan.FromMilliseconds(10));
+        Assert.Equal("in step", await NextAsync());
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Timer_ThatIsCancelled_DoesNotFire_AndLaterOnesDo()
+    {
+        await using var cancelled = Create("cancelled", TimeSpan.FromHours(1));
+        await using var first = Create("first", TimeSpan.Zero);
+        await NextAsync();
+
+        Assert.False(TimerThread.TryCancel(first));
+        Assert.True(TimerThread.TryCancel(cancelled));
+        Assert.False(TimerThread.TryCancel(cancelled));
+
+        await using var later = Create("later", TimeSpan.FromMilliseconds(10));
+        Assert.Equal("later", await NextAsync());
     }
 
     [Fact]

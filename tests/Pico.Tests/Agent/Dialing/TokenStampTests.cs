@@ -73,6 +73,24 @@ public sealed class TokenStampTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => source.ReadAsync(left));
     }
 
+    [Fact]
+    public async Task Token_ThatIsReplacedAfterQuietPolls_IsInUseAfterTheNextOne()
+    {
+        _folder.Write("token", "token-1");
+        var source = await ReadUntilSettledAsync();
+        using var stop = new CancellationTokenSource();
+        var watching = source.WatchAsync(stop.Token);
+        _time.Advance(CredentialSource.PollInterval);
+        _time.Advance(CredentialSource.PollInterval);
+
+        _folder.Write("token", "token-2");
+        _time.Advance(CredentialSource.PollInterval);
+
+        await Eventually.TrueAsync(() => source.Current.Token == "token-2");
+        await stop.CancelAsync();
+        await watching;
+    }
+
     private async Task<CredentialSource> ReadUntilSettledAsync()
     {
         var source = new CredentialSource("", Token, _time, NullLogger.Instance) { IsAskedOften = true };
