@@ -29,6 +29,9 @@ internal sealed class QuietLoggerFactory(ILoggerFactory inner, TimeProvider time
         // These repeat, with a stack trace, what ServerStartException and GeneralPath say.
         if (categoryName == "Microsoft.Extensions.Hosting.Internal.Host" || categoryName.StartsWith("Yarp.", StringComparison.Ordinal))
             return NullLogger.Instance;
+        // While this logger is enabled for any level, each request gets an Activity with tags, and a logging scope.
+        if (categoryName == "Microsoft.AspNetCore.Hosting.Diagnostics")
+            return NullLogger.Instance;
         var logger = inner.CreateLogger(categoryName);
         if (categoryName.StartsWith("Microsoft.", StringComparison.Ordinal))
             return new QuietLogger(logger, LogLevel.Warning, id => IsDue(categoryName, id));

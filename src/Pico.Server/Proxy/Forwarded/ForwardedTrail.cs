@@ -20,8 +20,11 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789!#$%&'*+-.^_`|~"u8);
 
     private readonly ArrayBufferWriter<byte>?[] _taken = new ArrayBufferWriter<byte>?[ForwardedHeaderNames.Count];
-    private readonly ArrayBufferWriter<byte> _own = new();
+    private ArrayBufferWriter<byte>? _own;
     private byte[] _ownHost = [];
+
+    /// <summary>True if it serves only one request, so that its lines are not worth keeping.</summary>
+    public bool IsForOneRequest { get; init; }
 
     /// <summary>Forgets the last request's headers.</summary>
     public void Reset()
@@ -52,12 +55,13 @@ internal sealed class ForwardedTrail(ForwardedHop hop)
     /// </summary>
     public void WriteTo(IBufferWriter<byte> output, ReadOnlySpan<byte> host, bool onlyAddress = false)
     {
-        if (hop.IsTrusted || onlyAddress)
+        if (hop.IsTrusted || onlyAddress || IsForOneRequest)
         {
             Enumerate(new LineSink(output), host, onlyAddress);
             return;
         }
 
+        _own ??= new();
         if (_own.WrittenCount == 0 || !host.SequenceEqual(_ownHost))
         {
             _own.ResetWrittenCount();

@@ -73,7 +73,7 @@ internal static class KestrelIntake
 
     private static void PrepareHead(HttpContext context, KestrelHead copy, KestrelRequest request, RequestWatch? watch)
     {
-        var trail = new ForwardedTrail(request.Hop);
+        var trail = new ForwardedTrail(request.Hop) { IsForOneRequest = true };
         if (request.Endpoint!.Protocol == EndpointProtocol.H2C)
             request.H2cHead = new H2cHead(context, copy, request, trail, watch);
         else if (RequestDoubts.FitsHttp1(copy.Head))

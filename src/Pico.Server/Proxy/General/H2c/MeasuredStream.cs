@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Pico.Server.Observing;
 using Pico.Tunnel.Streams;
 
@@ -8,6 +9,7 @@ internal sealed class MeasuredStream(Stream inner, long? length, ExchangeClock c
 {
     private long _read;
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         clock.WaitsForReader = false;

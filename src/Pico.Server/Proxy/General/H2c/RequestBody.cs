@@ -89,6 +89,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
         clock.RequestSent();
     }
 
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<bool> SendPieceAsync(int turn, Stream service, CancellationToken cancellationToken)
     {
         var read = await ReadAsync();
@@ -161,6 +162,7 @@ internal sealed class RequestBody(HttpContext context, ExchangeClock clock, Requ
     }
 
     /// <summary>Reads the next piece. A fault of the client's fails the clock.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<ReadResult> ReadAsync()
     {
         clock.WaitsForClient = true;

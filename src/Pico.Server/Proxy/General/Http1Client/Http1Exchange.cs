@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.ObjectPool;
 using Pico.Server.Errors;
 using Pico.Server.Limits.Memory;
 using Pico.Server.Observing;
@@ -16,8 +17,10 @@ namespace Pico.Server.Proxy.General.Http1Client;
 /// </summary>
 internal sealed class Http1Exchange(HttpContext context, KestrelRequest request, TunnelStream stream, ExchangeClock clock, RequestWatch? watch, int maxHeadSize)
 {
+    /// <summary>A list is needed only while a head is parsed, and is the largest object of a small request.</summary>
+    private static readonly ObjectPool<HeaderList> Lists = ObjectPool.Create<HeaderList>();
+
     private readonly PipeReader _input = stream.Input;
-    private readonly HeaderList _fields = new();
     private bool _writesChunks;
     private bool _hasFailedEarly;
 
@@ -130,9 +133,17 @@ internal sealed class Http1Exchange(HttpContext context, KestrelRequest request,
 
     private ForwardResult Parse(in ReadOnlySequence<byte> bytes, ResponseHeadTaker? take)
     {
-        var head = bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray();
-        if (ResponseHead.Parse(ref head, _fields, HttpMethods.IsHead(context.Request.Method), out var response) != HeadStatus.Complete)
-            return Malformed(ResponseFault.InHead(head, _fields));
+        var fields = Lists.Get();
+        var result = Parse(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray(), fields, take);
+        fields.Clear();
+        Lists.Return(fields);
+        return result;
+    }
+
+    private ForwardResult Parse(ReadOnlySpan<byte> head, HeaderList fields, ResponseHeadTaker? take)
+    {
+        if (ResponseHead.Parse(ref head, fields, HttpMethods.IsHead(context.Request.Method), out var response) != HeadStatus.Complete)
+            return Malformed(ResponseFault.InHead(head, fields));
 
         Response = response;
         if (response.Status == StatusCodes.Status100Continue)
@@ -141,13 +152,13 @@ internal sealed class Http1Exchange(HttpContext context, KestrelRequest request,
             return ForwardResult.Done;
         clock.Answered();
         if (take is not null && response.Status == (int)System.Net.HttpStatusCode.SwitchingProtocols)
-            return take(response, head, _fields.Fields);
+            return take(response, head, fields.Fields);
         if (response.Status < StatusCodes.Status200OK)
             return new(ProxyError.UpstreamProtocolError, "The service switched protocols unexpectedly.");
 
-        Offer = ConnectionAuthentication.OfferIn(response.Status, head, _fields.Fields);
-        IdleLifetime = IdleTimeout.In(head, _fields.Fields);
-        ResponseApplier.Apply(context, response, head, _fields.Fields);
+        Offer = ConnectionAuthentication.OfferIn(response.Status, head, fields.Fields);
+        IdleLifetime = IdleTimeout.In(head, fields.Fields);
+        ResponseApplier.Apply(context, response, head, fields.Fields);
         Held?.RecordAnswer(response.Status, Offer);
         // The client may or may not send its body now.
         if (Held is { IsRefused: true })
@@ -236,7 +247,7 @@ internal sealed class Http1Exchange(HttpContext context, KestrelRequest request,
         }
         else if (!trailers.IsEmpty)
         {
-            ResponseApplier.ApplyTrailers(context, trailers.IsSingleSegment ? trailers.FirstSpan : trailers.ToArray(), _fields);
+            ResponseApplier.ApplyTrailers(context, trailers.IsSingleSegment ? trailers.FirstSpan : trailers.ToArray(), new());
         }
 
         _input.AdvanceTo(last.End);
