@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Pico.Core.Tasks;
+using Pico.Tunnel.Connections;
 
 namespace Pico.Tunnel.Http2;
 
@@ -12,6 +13,7 @@ internal sealed class FrameOutput(Stream output)
 {
     private const short InitialWindowSize = 4; // RFC 9113 6.5.2
     private const int LeastBuffer = 256;
+    private const int MaxUnawaited = 16 * 1024;
 
     private readonly Lock _lock = new(); // guards the next four
     private byte[] _queued = [];
@@ -63,18 +65,25 @@ internal sealed class FrameOutput(Stream output)
         Queue(frame);
     }
 
-    /// <summary>Completes when the connection has taken what is queued. Call it without holding a lock.</summary>
+    /// <summary>
+    /// Sends what is queued at the end of the <see cref="Trampoline"/>'s scope, so that the frames of several writes share one. The caller may hold a lock.
+    /// If much is queued, it completes when the connection has taken that. Otherwise it completes at once, and a failure reaches the next call.
+    /// </summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]
     public async ValueTask FlushAsync()
     {
-        Task? sent;
+        Task sent;
+        bool wasSending;
         lock (_lock)
         {
-            sent = _isSending ? (_nextSent ??= new()).Task : null;
+            sent = _length < MaxUnawaited ? Task.CompletedTask : (_nextSent ??= new()).Task;
+            wasSending = _isSending;
             _isSending = true;
         }
 
-        await (sent is null ? SendAllAsync() : new(sent));
+        if (!wasSending)
+            BackgroundTask.Watch(SendLaterAsync(), "sending to an HTTP/2 service");
+        await sent;
         _failure?.Throw();
     }
 
@@ -91,6 +100,12 @@ internal sealed class FrameOutput(Stream output)
         }
 
         BackgroundTask.Watch(SendAllAsync().AsTask(), "sending credit to an HTTP/2 service");
+    }
+
+    private async Task SendLaterAsync()
+    {
+        await Trampoline.YieldToEnd();
+        await SendAllAsync();
     }
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder))]

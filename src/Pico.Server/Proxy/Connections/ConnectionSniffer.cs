@@ -7,6 +7,7 @@ using Pico.Server.Errors;
 using Pico.Server.Node;
 using Pico.Server.Proxy.Access;
 using Pico.Server.Proxy.Connections.ProxyProtocol;
+using Pico.Server.Proxy.Connections.Scheduling;
 using Pico.Server.Proxy.Errors;
 using Pico.Server.Proxy.Forwarded;
 using Pico.Server.Proxy.General;
@@ -96,13 +97,11 @@ internal sealed partial class ConnectionSniffer(
 
     private async Task ServeHttp2Async(ConnectionContext connection)
     {
-        var output = connection.Features.Get<ISslStreamFeature>() is { } tls ? new Http2Output(tls.SslStream, time) : null;
-        if (output is not null)
-            connection.Transport = new DuplexPipe(connection.Transport.Input, output.Writer);
+        var output = new Http2Output(connection.Features.Get<ISslStreamFeature>()?.SslStream ?? connection.Transport.Output.AsStream(leaveOpen: true), time);
+        connection.Transport = new DuplexPipe(new Http2Input(connection.Transport.Input), new ResponseLoopCapture(output.Writer));
         await http2.RunAsync(connection);
         new ClientTail(connection, options.IdleTimeout, time).WatchClose(); // it also limits the next wait
-        if (output is not null)
-            await output.CompleteAsync();
+        await output.CompleteAsync();
     }
 
     private async ValueTask<FirstBytesKind> PeekAsync(ConnectionContext connection, IClientProxy? clientProxy)

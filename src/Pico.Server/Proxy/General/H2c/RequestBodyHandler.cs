@@ -10,7 +10,7 @@ internal sealed class RequestBodyHandler(HttpMessageHandler inner) : DelegatingH
     {
         if (request.Content is { } content && request.Options.TryGetValue(RequestBody.Key, out var body))
             request.Content = new BodyContent(content, body);
-        return base.SendAsync(request, cancellationToken);
+        return ClientScheduling.AwaitHeadAsync(base.SendAsync(request, cancellationToken));
     }
 
     /// <summary>
@@ -41,8 +41,11 @@ internal sealed class RequestBodyHandler(HttpMessageHandler inner) : DelegatingH
 
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) => SerializeToStreamAsync(stream, context, CancellationToken.None);
 
-        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken) =>
-            _body.SendAsync(stream, cancellationToken);
+        protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context, CancellationToken cancellationToken)
+        {
+            ClientScheduling.ReadHeadInline(stream);
+            return _body.SendAsync(stream, cancellationToken);
+        }
 
         // If it is known, it is among the headers.
         protected override bool TryComputeLength(out long length)

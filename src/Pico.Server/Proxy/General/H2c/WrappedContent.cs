@@ -7,7 +7,7 @@ namespace Pico.Server.Proxy.General.H2c;
 /// <param name="wrap">Returns a stream that owns the given one.</param>
 internal sealed class WrappedContent(HttpContent inner, Func<Stream, Stream> wrap) : HttpContent
 {
-    protected override async Task<Stream> CreateContentReadStreamAsync() => wrap(await inner.ReadAsStreamAsync());
+    protected override async Task<Stream> CreateContentReadStreamAsync() => wrap(ClientScheduling.ReadInline(await inner.ReadAsStreamAsync()));
 
     protected override async Task SerializeToStreamAsync(Stream stream, TransportContext? context)
     {

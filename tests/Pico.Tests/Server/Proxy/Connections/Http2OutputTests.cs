@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using Pico.Server.Proxy.Connections;
+using Pico.Tunnel.Connections;
 
 namespace Pico.Tests.Server.Proxy.Connections;
 
@@ -38,6 +39,23 @@ public sealed class Http2OutputTests
         await end;
         Assert.Equal(sent, received);
         Assert.InRange(writes, 1, 2);
+    }
+
+    [Fact(Timeout = 180_000)]
+    public async Task Flushes_InOneScope_ShareOneWrite_AtItsEnd()
+    {
+        var output = new Http2Output(_line.Writer.AsStream(), _clock);
+        _clock.Advance(TimeSpan.FromMilliseconds(1));
+
+        Trampoline.Begin();
+        var flushes = Enumerable.Range(0, 3).Select(_ => output.Writer.WriteAsync(new byte[100]).AsTask()).ToArray();
+        var wasSentEarly = _line.Reader.TryRead(out _);
+        Trampoline.End();
+
+        Assert.False(wasSentEarly);
+        Assert.True(_line.Reader.TryRead(out var read));
+        Assert.Equal(300, read.Buffer.Length);
+        await Task.WhenAll(flushes);
     }
 
     [Fact(Timeout = 180_000)]
