@@ -72,7 +72,8 @@ public static class Trampoline
         }
     }
 
-    private static void Queue(Action<object?> action, object? state, Order order)
+    /// <summary>Queues work that comes next, last or on the pool.</summary>
+    internal static void Queue(Action<object?> action, object? state, Order order)
     {
         if (IsOn && order != Order.Pool)
             (_steps ??= new()).Add(action, state, order);

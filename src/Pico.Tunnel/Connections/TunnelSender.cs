@@ -207,11 +207,12 @@ internal sealed partial class TunnelSender(TunnelTransport transport, TimeProvid
     /// <summary>Without the gate: sends what <see cref="WriteHere"/> appended, on this thread as far as the transport does not wait.</summary>
     public void SendHere() => _signal.Set(here: true);
 
-    /// <summary>Without the gate, at the end of a <see cref="Burst"/> or an <see cref="EventRound"/>: sends what was appended, on this thread as far as the transport does not wait.</summary>
+    /// <summary>Without the gate, at the end of what it has joined: sends what was appended, on this thread as far as the transport does not wait.</summary>
     public void SendJoined()
     {
         lock (Gate)
         {
+            _waitsForScope = false;
             if (_state != SenderState.Joined)
                 return;
             _state = SenderState.Lent;

@@ -1,5 +1,6 @@
 using Pico.Tests.Fixtures.Tunnel;
 using Pico.Tunnel;
+using Pico.Tunnel.Connections;
 
 namespace Pico.Tests.Tunnel.Connections;
 
@@ -28,6 +29,26 @@ public sealed class SendingThreadTests : IAsyncLifetime
         var stream = await OpenAloneAsync();
         for (var i = 0; i < 100; i++)
             Assert.True(IsSentHere(stream, 100));
+    }
+
+    [Fact]
+    public async Task Writes_InOneScope_ShareABatch_ThatItsThreadSendsAtTheEnd()
+    {
+        var other = (await _pair.OpenAsync(Deadline)).Server;
+        var stream = await OpenAloneAsync();
+        List<(int Thread, int Bytes)> sends = [];
+        _transport.Sending = (thread, length) => sends.Add((thread, length));
+
+        Trampoline.Begin();
+        ValueTask[] writes = [stream.WriteAsync(new byte[100]), other.WriteAsync(new byte[100])];
+        var early = sends.Count;
+        Trampoline.End();
+
+        Assert.Equal(0, early);
+        var (sender, bytes) = Assert.Single(sends);
+        Assert.Equal(Environment.CurrentManagedThreadId, sender);
+        Assert.InRange(bytes, 200, 300);
+        Assert.All(writes, write => Assert.True(write.IsCompletedSuccessfully));
     }
 
     [Fact]
