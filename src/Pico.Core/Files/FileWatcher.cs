@@ -31,7 +31,7 @@ public sealed class FileWatcher : IDisposable
         Requested += Poll;
     }
 
-    /// <summary>Starts to watch, and skips a call while <paramref name="isUnchanged"/> says that it is needless. The check shares the tunnels' wake-ups.</summary>
+    /// <summary>Starts to watch, and skips calls while <paramref name="isUnchanged"/> is true. That check shares the tunnels' wake-ups.</summary>
     /// <param name="interval">The longest time between checks.</param>
     /// <param name="time">The clock.</param>
     /// <param name="poll">Reads the files and applies them. It must not throw.</param>

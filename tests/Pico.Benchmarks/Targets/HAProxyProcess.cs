@@ -9,11 +9,13 @@ internal static class HAProxyProcess
     public static BackgroundProcess StartHop(string name, TargetContext context, HopPorts own, HopPorts next, bool isLast)
     {
         var path = Path.Combine(context.Workspace.Temporary, $"haproxy-{own.Http}.cfg");
+        var tls = context.Workspace.Credentials;
+        File.Copy(tls.Key, $"{tls.Certificate}.key", overwrite: true); // where HAProxy looks for it
         File.WriteAllText(path, ConfigurationTemplate.Fill(
             "HAProxy/hop.cfg",
             [
                 .. own.Describe(next),
-                ("@CERTIFICATE@", context.Workspace.Credentials.Certificate),
+                ("@CERTIFICATE@", tls.Certificate),
                 ("@HTTP_OPTIONS@", isLast ? "" : Http2OverTls),
                 ("@GRPC_OPTIONS@", isLast ? "proto h2" : Http2OverTls),
                 ("@TCP_OPTIONS@", isLast ? "" : "ssl"),

@@ -5,7 +5,7 @@ using Pico.Tunnel.Streams;
 
 namespace Pico.Server.Proxy.Connections.Scheduling;
 
-/// <summary>The input of an HTTP/2 connection. Kestrel handles a small read on the thread that has received it, in a scope of the <see cref="Trampoline"/>.</summary>
+/// <summary>The input of an HTTP/2 connection. Kestrel handles a small read on the thread that has received it, in a <see cref="Trampoline"/> scope.</summary>
 internal sealed class Http2Input(PipeReader input) : DelegatingPipeReader(input)
 {
     /// <summary>After this many bytes, a read goes to the thread pool. So a client that never pauses cannot keep a socket thread.</summary>
