@@ -49,8 +49,8 @@ public sealed class TrampolineTests
         Queue(() => outside.SetResult(IsPlainPoolWork()));
         Trampoline.Enter().OnCompleted(() => Trampoline.YieldToPool().OnCompleted(() => inside.SetResult(IsPlainPoolWork())));
 
-        Assert.True(await outside.Task);
-        Assert.True(await inside.Task);
+        Assert.True(await outside.Task.WaitAsync(TestContext.Current.CancellationToken));
+        Assert.True(await inside.Task.WaitAsync(TestContext.Current.CancellationToken));
     }
 
     [Fact(Timeout = 180_000)]
@@ -60,7 +60,7 @@ public sealed class TrampolineTests
 
         Trampoline.Enter().OnCompleted(() => Queue(() => Repeat(0)));
 
-        Assert.Equal(Trampoline.MaxSteps, await moved.Task);
+        Assert.Equal(Trampoline.MaxSteps, await moved.Task.WaitAsync(TestContext.Current.CancellationToken));
 
         void Repeat(int count)
         {

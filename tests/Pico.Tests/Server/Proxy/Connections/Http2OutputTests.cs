@@ -55,7 +55,7 @@ public sealed class Http2OutputTests
         Assert.False(wasSentEarly);
         Assert.True(_line.Reader.TryRead(out var read));
         Assert.Equal(300, read.Buffer.Length);
-        await Task.WhenAll(flushes);
+        await Task.WhenAll(flushes).WaitAsync(TestContext.Current.CancellationToken);
     }
 
     [Fact(Timeout = 180_000)]
