@@ -8,7 +8,7 @@ using Spectre.Console;
 // /proc, nginx and wrk.
 [assembly: SupportedOSPlatform("linux")]
 
-var root = new RootCommand("Measures Pico beside SSH and nginx. Writes artifacts/bench.jsonl and, as a whole run, tables of docs/benchmarks.md.")
+var root = new RootCommand("Measures Pico beside SSH, nginx and HAProxy. Writes artifacts/bench.jsonl and, as a whole run, tables of docs/benchmarks.md.")
 {
     AgentsVerb.Create(),
     AllocVerb.Create(),
