@@ -12,8 +12,8 @@ internal static class ProblemRemedies
     public static (string Cause, string Remedy) Of(ProxyError error) => error switch
     {
         ProxyError.MissingEndpoint => (
-            "The request has no `x-pico-endpoint` header, and its `Host` is not one label followed by a [base domain](security.md#published-hostnames). "
-            + "A name in `own-hosts` selects no endpoint either.",
+            "The request has no `x-pico-endpoint` header, and its `Host` is not `ID.DOMAIN` for a [base domain](security.md#published-hostnames), or is "
+            + "listed in `own-hosts`.",
             "Send the header, or add the domain that the response names to `proxy.base-domain`. Configure your load balancer to preserve `Host`."),
         ProxyError.InvalidEndpoint => (
             "The ID is not a valid DNS label, or the `x-pico-endpoint` header appears twice with different values.",
@@ -33,16 +33,16 @@ internal static class ProblemRemedies
             "The token's `exp` claim is in the past, or a clock is wrong.",
             "[Replace the token](security.md#rotate-a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
         ProxyError.EndpointNotPermitted => (
-            "The token's `pico.endpoints` claim does not include this ID, "
-            + "or no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists the pod's ServiceAccount for it. "
-            + "Or the client has no token, and [its host names another endpoint](security.md#published-hostnames). "
+            "The token's `pico.endpoints` claim does not include this ID, or no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists the pod's "
+            + "ServiceAccount for it. "
+            + "Or a client without a token requested this endpoint at [another endpoint's hostname](security.md#published-hostnames). "
             + "The response does not reveal whether the endpoint exists.",
             "Correct the ID or the host, issue a token for it, or add the ServiceAccount to `clients`. "
-            + "If the host is the servers' own, add it to `own-hosts`."),
+            + "If the hostname stands for the servers themselves, add it to `own-hosts`."),
         ProxyError.AddressNotPermitted => (
             "The client is not in the [`access`](endpoints.md#access-control) IP allowlist, or the server sees the load balancer's address instead. "
             + "With `access=nobody`, every client gets this error. "
-            + "So does a [public address without a credential](security.md#without-a-credential), except for HTTP requests to the proxy port.",
+            + "So does a client with a [public address and no credential](security.md#without-a-credential), unless it sends HTTP to the proxy port.",
             "Find the address in the access log. Add client addresses to `access`, and load balancer addresses to `proxy.trusted-proxies`. "
             + "For a public address, require a token, or add it to the port's `allow-unauthenticated-from`."),
         ProxyError.RequestTimeout => (
@@ -63,7 +63,7 @@ internal static class ProblemRemedies
             "The ID is misspelled, the health check fails, the pod is not ready, or the agent cannot [connect](#an-agent-is-not-connected) or "
             + "[register](#an-agent-cannot-register-an-endpoint). "
             + "A [private endpoint](records.md#private-endpoints) also returns this error on the proxy port. "
-            + "ServiceAccounts get this error if no agent of the customer or workload cluster itself serves it.",
+            + "A ServiceAccount reaches only the agents of the customer or workload cluster that lists it.",
             "Run `pico status endpoint ID` to see when and why the endpoint went offline. "
             + "Add `--node` to query each server, and see [PicoClusterSplit](#picoclustersplit) if they disagree. "
             + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists "
