@@ -59,7 +59,7 @@ internal sealed class ListReader(IConfiguration configuration, List<string> warn
         if (array.Source <= source || Array.TrueForAll(items, item => isValid(item.Text)))
             return [array, text];
 
-        // Up to 0.8.0, a string hid the array. So applications with such an array exist, and must keep starting.
+        // Deployed applications have such an invalid array beside a working string, and must keep starting.
         warnings.Add($"{array.Name} is ignored, because it has an invalid item. The string from an earlier configuration source applies");
         return [text];
     }

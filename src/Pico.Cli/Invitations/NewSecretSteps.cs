@@ -13,8 +13,7 @@ internal static class NewSecretSteps
         InvitationForm.Kubernetes =>
         [
             "Ask the customer to copy any limits they have set into the new file, then run this in their agents' namespace:",
-            $"  {KubernetesInvitation.InstallCommand(invitation)} && kubectl delete secret {invitation.Name} --ignore-not-found",
-            "The last command removes the configuration left by invitations older than version 0.5.0.",
+            $"  {KubernetesInvitation.InstallCommand(invitation)}",
         ],
         _ => ["Ask the customer to copy any limits they have set into the new file, then follow its 'Install:' line."],
     };
@@ -37,7 +36,7 @@ internal static class NewSecretSteps
             "  kubectl exec deployment/$agent -- pico-agent status",
             "If the customer's own file still ends with the old Secret, that part must be deleted. Applying it would restore the old secret.",
             "If these steps do not find exactly one agent Deployment, the customer should follow the 'Rotate:' line in that file.",
-            "Files older than version 0.5.0 have no such line. To replace the whole file, rerun 'pico invite' with the endpoints and --server.",
+            "To replace the whole file instead, rerun 'pico invite' with the endpoints and --server.",
         ],
         _ =>
         [
