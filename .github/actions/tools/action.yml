@@ -7,7 +7,7 @@ runs:
     # In the usual folder, global.json would choose a newer SDK that the runner already has.
     - run: echo "DOTNET_INSTALL_DIR=$RUNNER_TEMP/dotnet" >>"$GITHUB_ENV"
       shell: bash
-    - uses: actions/setup-dotnet@v5
+    - uses: actions/setup-dotnet@v6
       # One exact SDK, so that a release can be built again. Directory.Build.targets chooses the runtime that the programs hold.
       with: {dotnet-version: 11.0.100}
     - if: runner.os == 'Linux'
