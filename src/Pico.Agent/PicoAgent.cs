@@ -20,7 +20,7 @@ using Pico.Tunnel.Sessions;
 
 namespace Pico.Agent;
 
-/// <summary>An agent: serves endpoints to a Pico server through tunnels that it opens (docs/architecture.md).</summary>
+/// <summary>An agent: serves endpoints to a Pico server through tunnels that it opens (docs/contributing/architecture.md).</summary>
 internal sealed partial class PicoAgent : IAsyncDisposable
 {
     /// <summary>Where a server takes tunnels.</summary>
@@ -142,8 +142,9 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         LogStarted(_options.Name, string.Join(", ", _options.Servers), string.Join(", ", _table.Endpoints.Values.Select(e => e.Spec)));
         // Until the drain is over, and only then, the own port answers.
         using var over = new CancellationTokenSource();
-        using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop, _drain.Token);
-        await using var draining = leave.Token.UnsafeRegister(static state => ((PicoAgent)state!).BeginDrain(), this);
+        using var leave = new CancellationTokenSource();
+        using var asked = CancellationTokenSource.CreateLinkedTokenSource(stop, _drain.Token);
+        await using var draining = asked.Token.UnsafeRegister(_ => Leave(), null);
         var aside = Task.WhenAll(
             _local?.RunAsync(over.Token) ?? Task.CompletedTask,
             _status?.RunAsync(over.Token) ?? Task.CompletedTask,
@@ -163,6 +164,13 @@ internal sealed partial class PicoAgent : IAsyncDisposable
         await over.CancelAsync();
         await aside;
         LogStopped();
+
+        // In the other order, a quick drain could end this method before its beginning is recorded.
+        void Leave()
+        {
+            BeginDrain();
+            leave.Cancel();
+        }
 
         Task LoopAsync(string job, Func<CancellationToken, Task?> run, CancellationToken token) =>
             ProcessLoop.RunAsync(job, () => run(token) ?? Task.CompletedTask, _time, token);
