@@ -17,7 +17,7 @@ NOT_SOURCES = {"bin", "obj", "packages.lock.json"}
 
 # Code comes first, so that what only looks like a link inside it stays as it is.
 CODE_OR_LINK = re.compile(r"^ *(?P<fence>`{3,}).*?^ *(?P=fence)|`[^`\n]*`|\]\((?P<file>[^)\s#:]+)(?P<anchor>#[^)\s]*)?\)", re.M | re.S)
-LISTED_PAGE = re.compile(r"^(?:\*|\d\.) \[(?P<title>[^\]]+)\]\((?P<page>[\w-]+)\.md\)", re.M)
+LISTED_PAGE = re.compile(r"^(?:\*|\d\.) \[(?P<title>[^\]]+)\]\((?P<page>[\w/-]+)\.md\)", re.M)
 
 
 def place(path: Path) -> Path:
@@ -71,7 +71,7 @@ def relink(path: Path, text: str) -> tuple[str, set[Path]]:
 
 def collect(folder: Path) -> None:
     """Writes every page of docs/, and everything that can be reached from there by links."""
-    waiting, done = set(DOCS.glob("*.md")), set()
+    waiting, done = set(DOCS.rglob("*.md")), set()
     while waiting:
         path = waiting.pop()
         done.add(path)

@@ -11,7 +11,7 @@ commonLabels: {}
 # -- Annotations for every object.
 commonAnnotations: {}
 # -- When to render the cleanup Job and test pods. `auto`: only when Helm has cluster access, so `helm template` output can be applied as is.
-# `always`: for render-only tools that support Helm hooks. For Argo CD, see docs/chart.md#gitops-with-argo-cd-or-flux.
+# `always`: for render-only tools that support Helm hooks. For Argo CD, see docs/install.md#gitops-with-argo-cd-or-flux.
 hooks: auto
 # -- PreferDualStack or RequireDualStack gives the Services, including your customers', an IPv4 and an IPv6 address. SingleStack removes the secondary address.
 # If empty, Kubernetes gives a new Service one address, and existing Services keep their policy.
@@ -20,7 +20,7 @@ ipFamilyPolicy: ""
 # -- In a workload cluster: the name of its PicoWorkloadCluster. It replaces `$(CLUSTER_NAME)` at the start of an endpoint ID, so all clusters can
 # get the same manifests (docs/workload-clusters.md). Requires server.enabled=false. Quote a numeric name, or use --set-string.
 clusterName: ""
-# -- An upgrade fails if it removes a value that restricts access (docs/kubernetes.md#change-values). If you intend that, pass the revision that
+# -- An upgrade fails if it removes a value that restricts access (docs/production.md#change-values). If you intend that, pass the revision that
 # the error names. It holds for that revision only. Tools that only render, such as Argo CD, skip this check.
 allowLessProtection: 0
 
@@ -71,7 +71,7 @@ server:
   # -- How long in-flight requests and streams may take to finish when a server stops.
   gracePeriod: 60s
   # -- Extended drain: how long a stopping server waits for active TCP connections, WebSockets and downloads, such as 5m; at most 24h. This does not slow a
-  # rolling update, but draining a Kubernetes node waits for the pod, and cloud providers limit that wait (docs/rolls.md). If empty, connections end within the
+  # rolling update, but draining a Kubernetes node waits for the pod, and cloud providers limit that wait (docs/availability.md#rolling-updates). If empty, connections end within the
   # grace period.
   sessionGracePeriod: ""
   # -- How long a stopping server keeps accepting connections, so that load balancers can deregister it. This time can triple if clients keep arriving.
@@ -103,7 +103,7 @@ server:
     # -- Enables TLS on the upstream port with this Secret.
     upstreamSecret: ""
     # -- Let cert-manager issue and renew the upstream certificate, for upstreamServerName: {kind: ClusterIssuer, name: letsencrypt}. It writes upstreamSecret,
-    # by default RELEASE-upstream-certificate. For a private issuer, also set injector.agent.serverCa (docs/kubernetes.md).
+    # by default RELEASE-upstream-certificate. For a private issuer, also set injector.agent.serverCa (docs/production.md).
     upstreamIssuerRef: {}
     # -- The name that injected agents and helm test expect in the upstream certificate, such as agents.example.com. Default: the full name of the Service.
     upstreamServerName: ""
@@ -111,7 +111,7 @@ server:
     adminSecret: ""
     # -- The name that Prometheus and helm test expect in the admin certificate. Default: RELEASE-admin for Prometheus, RELEASE-admin.NAMESPACE.svc.DOMAIN for helm test.
     adminServerName: ""
-  # Load balancers in front of the upstream port. Set these so that the status and logs show each agent's source address (docs/tcp-balancer.md).
+  # Load balancers in front of the upstream port. Set these so that the status and logs show each agent's source address (docs/production.md#load-balancers).
   upstream:
     # -- CIDR ranges of your load balancers, as the servers see them. Their X-Forwarded-For header is trusted. Do not include pod addresses.
     trustedProxies: []
@@ -418,7 +418,7 @@ rbac:
   aggregate: true
 
 signUp:
-  # -- ServiceAccounts of your application, each as {name, namespace}, which may then create and watch PicoCustomers. See docs/sign-up.md.
+  # -- ServiceAccounts of your application, each as {name, namespace}, which may then create and watch PicoCustomers. See docs/manage-customers.md#automate-sign-up.
   serviceAccounts: []
   # -- Also let these ServiceAccounts update and delete any PicoCustomer. They can then add themselves to any customer's clients.
   mayChange: false
@@ -467,7 +467,7 @@ networkPolicy:
   # -- Create ingress policies, including one per remote endpoint's Service. When you change this value, new connections to the servers can fail until the
   # controller has written or deleted every policy. To avoid that, temporarily apply a policy that allows all traffic to the servers.
   # Do the same when you change server.ports or controller.ports, because the policies allow only the new ports.
-  # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/network-policies.md.
+  # Network plugins have limits, such as about 20 customers' Services on EKS: see docs/production.md#network-policies.
   enabled: false
   # -- NetworkPolicy peers that may reach the proxy port. Must include the pods with the annotation pico.dev/forward. Empty: everyone.
   proxyFrom: []
@@ -480,7 +480,7 @@ networkPolicy:
   remoteFrom: []
   egress:
     # -- Create egress policies for Pico's own pods, whether or not networkPolicy.enabled is set. They allow DNS, TCP ports 443 and 6443, the ports of URLs
-    # in these values, and connections to each other and to agents (docs/network-policies.md#default-deny-namespaces).
+    # in these values, and connections to each other and to agents (docs/production.md#default-deny-namespaces).
     enabled: false
     # -- Additional egress rules, with numeric ports. For an API server on another port: [{ports: [{port: 8443}]}].
     extra: []

@@ -1,4 +1,4 @@
-# What Pico needs in an application's namespace. See docs/network-policies.md#default-deny-namespaces.
+# What Pico needs in an application's namespace. See docs/production.md#default-deny-namespaces.
 #
 # Only for namespaces that deny ingress and egress by default. In any other, these policies would block all traffic that they do not list.
 # A policy applies to a whole pod, so an application may make the same connections as its sidecar.

@@ -41,7 +41,7 @@ internal static class ForwardVerb
                 ("Listen on all interfaces; connect with TLS and a token",
                     $"{program} forward 0.0.0.0:6379=cache --server wss://pico.example.com --token-file /run/secrets/pico"),
             ],
-            Docs = "docs/expose.md, docs/workers.md, docs/configuration.md",
+            Docs = "docs/standalone-agent.md, docs/many-customers.md#use-shared-workers, docs/configuration.md",
         },
         () => ForwardSettings.Definitions,
         RunAsync)

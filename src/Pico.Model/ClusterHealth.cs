@@ -94,7 +94,7 @@ public static class ClusterHealth
             var nodes = Names(port.Where(each => each.Root == root).Select(static each => each.Node));
             var time = root.EndsAt.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
             var reason = $"The CA '{root.Subject}' in the certificate file of the {port.Key} port on {nodes} expires at {time}. "
-                + "Peers that trust only this CA cannot connect afterwards. See docs/rotation.md#certificate-authorities.";
+                + "Peers that trust only this CA cannot connect afterwards. See docs/revoke-and-rotate.md#certificate-authorities.";
             yield return new(HealthCause.CertificateEnding, reason) { Name = NameAuthority(port.Key) };
         }
     }

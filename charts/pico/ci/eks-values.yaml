@@ -32,8 +32,8 @@ server:
           target_health_state.unhealthy.connection_termination.enabled=false,\
           target_health_state.unhealthy.draining_interval_seconds=900,\
           deregistration_delay.timeout_seconds=900"
-# A published proxy port requires tokens. First create the Secrets pico-clients (docs/security.md#create-the-client-signing-key) and
-# pico-test (docs/public-url.md#2-create-a-test-token).
+# A published proxy port requires tokens. First create the Secrets pico-clients (docs/tokens.md#create-the-client-signing-key) and
+# pico-test (docs/publish.md#create-a-test-token).
 auth: {clients: {keysSecret: pico-clients, publicKeyEntries: [clients.pub]}}
 tests: {clientTokenSecret: pico-test}
 # For an Ingress that you enable. An ALB would ask for / on the port that it forwards to.

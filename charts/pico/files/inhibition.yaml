@@ -1,4 +1,4 @@
-# Alertmanager's inhibition rules for alerts.yaml, so that one cause sends one notification: docs/observability.md#dashboards-and-alerts.
+# Alertmanager's inhibition rules for alerts.yaml, so that one cause sends one notification: docs/monitoring.md#dashboards-and-alerts.
 # The chart makes an AlertmanagerConfig of them (monitoring.alertmanagerConfig); without it, add them to Alertmanager's configuration.
 # Targets are listed by name and cause, so that refused clients, certificates, lists and servers always get through. An empty cause is an alert without one.
 # A warning never inhibits a critical alert. Alertmanager takes missing labels for equal, so each label that must be present has a matcher on both sides.

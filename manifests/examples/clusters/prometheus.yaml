@@ -10,7 +10,7 @@ data:
       - job_name: clusters
         file_sd_configs:
           - files: [/targets/clusters.yaml]
-  # Asks the forward sidecar for each cluster's loopback address (docs/workers.md).
+  # Asks the forward sidecar for each cluster's loopback address (docs/many-customers.md#use-shared-workers).
   targets.sh: |
     while true; do
       while read -r name; do

@@ -1,5 +1,5 @@
 # The quick start's sample customer: a database, and a Job that queries it through Pico.
-# The customer's agent is not in this file, because it needs a secret. `pico invite` generates both. See docs/getting-started.md.
+# The customer's agent is not in this file, because it needs a secret. `pico invite` generates both. See docs/connect-a-customer.md.
 #
 # This namespace stands for the customer's private network.
 apiVersion: v1

@@ -1,5 +1,5 @@
 # The quick start's sample application: two web servers, each exposed through Pico in a different way.
-# Install Pico first, because it injects sidecars only into new pods. See docs/getting-started.md.
+# Install Pico first, because it injects sidecars only into new pods. See README.md#quick-start.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -26,7 +26,7 @@ internal static class CheckAgentVerb
                 ("Check an installed agent's file, as root", $"{program} check --config /etc/pico-agent/acme.yaml"),
             ],
             CommonOptions = ["endpoints", "server", "server-tls.ca-file", "http-proxy", "token-file"],
-            Docs = "docs/customers.md",
+            Docs = "docs/customer-guide.md",
         },
         () => AgentSettings.Definitions,
         RunAsync)

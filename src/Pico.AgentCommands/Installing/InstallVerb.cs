@@ -46,7 +46,7 @@ internal static class InstallVerb
                 ("In a script: install even if access widens", $"{program} install acme.yaml --if-wider install"),
                 ("Apply the vendor's new secret", $"{program} install acme.token"),
             ],
-            Docs = "docs/customers.md",
+            Docs = "docs/customer-guide.md",
         },
         () => InstallSettings.Definitions,
         (settings, context) => RunAsync(settings, createSetup, context))

@@ -16,7 +16,7 @@ internal static class StopVerb
                 + "the agent keep serving while requests are running. To restore the vendor's access: systemctl enable --now pico-agent@NAME. Requires "
                 + "root. On Windows, run as administrator; the output shows how to restore access.",
             Examples = [("Cut off the access granted by 'install acme.yaml'", $"{program} stop acme")],
-            Docs = "docs/customers.md",
+            Docs = "docs/customer-guide.md",
         },
         () => new OptionSet<Settings>(),
         (settings, context) => RunAsync(InstalledAgent.Named(settings.Name), context))

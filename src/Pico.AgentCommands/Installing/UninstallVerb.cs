@@ -15,7 +15,7 @@ internal static class UninstallVerb
                 "Cuts off all access immediately, like 'stop'. Then removes the service pico-agent@NAME, its binary, its configuration and its secret. Its "
                 + "journal entries are kept. Requires root. On Windows, run as administrator; the agent's whole folder is removed, including logs.",
             Examples = [("Undo 'install acme.yaml'", $"{program} uninstall acme")],
-            Docs = "docs/customers.md",
+            Docs = "docs/customer-guide.md",
         },
         () => new OptionSet<Settings>(),
         (settings, context) => RunAsync(InstalledAgent.Named(settings.Name), context))

@@ -25,7 +25,7 @@ internal static class AgentStatusVerb
                 ("One agent, for a monitoring script", $"{program} status acme --json"),
                 ("An agent that runs with --bind-addr :8004", $"{program} status --bind-addr :8004"),
             ],
-            Docs = "docs/customers.md",
+            Docs = "docs/customer-guide.md",
         },
         () => AgentStatusSettings.Definitions,
         RunAsync)

@@ -6,7 +6,7 @@ namespace Pico.Cli.Invitations;
 /// <summary>The certificate authorities that an invitation holds. Agents never update themselves, so these must last for years.</summary>
 internal static class AuthorityFile
 {
-    private const string Remedy = "add a root certificate that is valid for years (docs/kubernetes.md)";
+    private const string Remedy = "add a root certificate that is valid for years (docs/production.md)";
 
     /// <summary>The certificates of a file, as PEM text. Throws <see cref="FormatException"/> if it has none, or all have expired.</summary>
     /// <param name="path">The value of <c>--ca-file</c>.</param>

@@ -30,7 +30,7 @@ internal static class CustomerSummary
         var example = named.FirstOrDefault(endpoint => endpoint.Service is { MayLackTcp: false, Port: >= FirstUnprivilegedPort });
         var forward = example is { Service: { } service } ? $"{service.Port}={example.Id}" : $"PORT={customer.Endpoints[0].Id}";
         yield return $"These pods need the annotation pico.dev/forward: {forward}";
-        yield return "Workers that serve all customers use pico.dev/forward: 15432=* instead (docs/workers.md).";
+        yield return "Workers that serve all customers use pico.dev/forward: 15432=* instead (docs/many-customers.md#use-shared-workers).";
     }
 
     /// <summary>True if an entry is reached only with a token, since it has no Service, is not public, and the record lists no clients.</summary>

@@ -18,7 +18,7 @@ internal static class MetricsPage
         Servers and controllers serve `/metrics` on their admin ports. An agent serves it at its `--bind-addr`.
         In addition to the metrics below, servers and controllers export those of the .NET runtime (`dotnet_*`).
         They also support the OpenMetrics format, which adds `…_created` series, and exemplars that link durations to traces.
-        The chart has [dashboards and alerts](observability.md#dashboards-and-alerts).
+        The chart has [dashboards and alerts](monitoring.md#dashboards-and-alerts).
 
         * Each server (*node* in the tables) counts its own traffic since it started, so sum across servers.
         * A series with labels can be missing until its first event.

@@ -23,7 +23,7 @@ internal static class CheckCustomersVerb
                 ("Validate an edit, and apply it only if it passes", "pico check-customers customers.new && mv customers.new customers.yaml"),
                 ("Check the file in a commit", "git show main:customers.yaml | pico check-customers -"),
             ],
-            Docs = "docs/records.md",
+            Docs = "docs/manage-customers.md",
         },
         () => new OptionSet<Settings>(),
         (settings, context) => Task.FromResult(Run(settings.File, context)))

@@ -37,7 +37,7 @@ internal static class CheckVerb
                 ("The server on this host", "pico check"),
                 ("A cluster, with a credential", "pico check --server wss://tunnel.example.com --proxy https://pico.example.com --token-file token --endpoint my-check"),
             ],
-            Docs = "docs/operations.md, docs/configuration.md",
+            Docs = "docs/without-kubernetes.md, docs/configuration.md",
         },
         () => CheckSettings.Definitions,
         RunAsync);

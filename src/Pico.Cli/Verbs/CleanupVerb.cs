@@ -23,7 +23,7 @@ internal static class CleanupVerb
                 ("Before uninstalling Pico without Helm", "pico cleanup --namespace pico --controller-deployment pico-controller"),
                 ("For a controller that watches two namespaces", "pico cleanup --namespace pico --watch-namespaces shop,billing"),
             ],
-            Docs = "docs/kubernetes.md",
+            Docs = "docs/production.md",
         },
         () => CleanupSettings.Definitions,
         RunAsync);

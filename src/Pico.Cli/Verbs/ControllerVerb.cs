@@ -25,7 +25,7 @@ internal static class ControllerVerb
                 ("Watch only two namespaces, with namespaced permissions", "pico controller --watch-namespaces shop,billing"),
                 ("On a developer's machine, without the webhook", "pico controller --kube-config ~/.kube/config --namespace pico --webhook.bind-addr ''"),
             ],
-            Docs = "docs/chart.md, docs/configuration.md",
+            Docs = "docs/install.md#adapt-the-chart-to-your-cluster, docs/configuration.md",
         },
         () => ControllerSettings.Definitions,
         RunAsync);

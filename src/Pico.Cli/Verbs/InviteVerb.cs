@@ -40,7 +40,7 @@ internal static class InviteVerb
                 ("The customer generates the secret, and runs Docker Compose", $"{Acme} --server wss://agents.example.com --own-secret --for compose"),
                 ("Add the hash that the customer sent", "pico invite acme --record acme-record.yaml --sha256 \"$HASH\""),
             ],
-            Docs = "docs/remote-services.md",
+            Docs = "docs/connect-a-customer.md",
         },
         () => InviteSettings.Definitions,
         RunAsync)
@@ -141,7 +141,7 @@ internal static class InviteVerb
             else if (endpoint.Allow is not null)
                 context.Warn(
                     $"the Service of {endpoint.Id} exposes every destination in the endpoint's allow list; "
-                        + "to require a token, create the endpoint without --from (docs/door.md)");
+                        + "to require a token, create the endpoint without --from (docs/many-customers.md#use-the-socks5-and-http-proxy)");
         }
 
         foreach (var notice in settings.AgentEndpoints.Select(endpoint => LoopbackNotice.For(endpoint)).OfType<string>())

@@ -46,7 +46,7 @@ internal static class ServerVerb
                 "upstream.auth.customers-file",
                 "admin.bind-addr", "admin.auth.public-key-files", "cluster.join", "cluster.bind-addr", "cluster.key-files", "node-id", "log.level", "log.format",
             ],
-            Docs = "docs/operations.md, docs/configuration.md",
+            Docs = "docs/without-kubernetes.md, docs/configuration.md",
         },
         () => ServerSettings.Definitions,
         RunAsync);

@@ -5,7 +5,7 @@ namespace Pico.Cli.Verbs;
 /// <summary><c>pico token</c>: keys and tokens, for trying out and for scripts.</summary>
 internal static class TokenVerb
 {
-    public const string Docs = "docs/security.md";
+    public const string Docs = "docs/tokens.md";
 
     public static Verb Create() => new VerbGroup(
         new VerbText

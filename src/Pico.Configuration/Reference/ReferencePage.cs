@@ -13,16 +13,16 @@ public static class ReferencePage
     private const string Head = """
         # Configuration
 
-        <!-- Generated from the definitions of the options and the resources by `make docs`; do not edit. -->
+        <!-- Generated from the definitions of the options by `make docs`; do not edit. -->
 
-        This page lists every command with its options, and the fields of the Kubernetes resources.
+        This page lists every command with its options. The Kubernetes resources have [their own page](resources.md).
         You can set an option in three places. If it is set in several, the first in this list wins:
 
         1. A flag, before or after the command: `--proxy.bind-addr :80`.
         2. An environment variable. Its name is in capitals, with `_` in place of each `.` and `-`: `PICO_PROXY_BIND_ADDR=:80`.
         3. The YAML file that `--config` or `PICO_CONFIG` names. Each dot of the option starts a new level: `proxy: {bind-addr: ":80"}`.
 
-        The manual has [complete files for a server and an agent](operations.md#configure-a-server-and-an-agent).
+        The manual has [complete files for a server and an agent](without-kubernetes.md#configure-a-server-and-an-agent).
         A file can be in UTF-8, or in UTF-16 with a byte order mark, and up to 1 MiB in size. Pico does not expand `${VARIABLES}` in it.
         YAML's anchors and merge keys work. To define an anchor outside the options, put it under a top-level key that begins with `x-`.
 
@@ -35,16 +35,16 @@ public static class ReferencePage
         | switch | `true`, `yes` or `on`; `false`, `no` or `off`. A flag without a value means `true`. |
         | list | Separate the items with commas, repeat the flag, or write a YAML sequence. |
         | `[host]:port` | `8000` or `:8000` (all addresses), `localhost:8000`, `[::1]:8000`. With port 0, Pico picks a free port. |
-        | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443. On other ports, a token travels in clear text. |
+        | server | A URL. A bare `host:port` uses TLS only for ports 443 and 8443. On others, a credential for another host requires a URL. |
 
         Pico reports all unknown flags, unknown keys and invalid values together, before it starts.
-        An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelled option for tokens, keys or TLS.
+        An unknown `PICO_…` variable only causes a warning, unless it looks like a misspelled option for tokens, keys or TLS, such as `PICO_AUTH_SECRET`.
         A command ignores the variables of other commands, and their keys in the `PICO_CONFIG` file.
         It also ignores `PICO_TEST_…`, and the variables that Kubernetes and Docker set for their services.
 
         The exit code is 0 after a clean stop, 1 after a failure, and 2 for an invalid option or file.
         SIGINT and SIGTERM make Pico drain. After a second signal, it exits immediately with 1.
-        SIGHUP makes it [reload its files](operations.md#reload-files).
+        SIGHUP makes it [reload its files](without-kubernetes.md#reload-files).
 
         For tools, [reference.json](reference.json) lists all options, variables, metrics, error codes, paths, fields, annotations and chart values.
 

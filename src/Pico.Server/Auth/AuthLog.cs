@@ -18,7 +18,7 @@ internal static partial class AuthLog
 
     [LoggerMessage(2703, LogLevel.Warning,
         "The upstream port does not require a token: anyone in your private networks or in upstream.allow-unauthenticated-from "
-        + "can register any endpoint. Set a key or an issuer in --upstream.auth.*; see docs/security.md.")]
+        + "can register any endpoint. Set a key or an issuer in --upstream.auth.*; see docs/tokens.md.")]
     public static partial void NoAgentKeys(ILogger logger);
 
     [LoggerMessage(2705, LogLevel.Warning, "A token for the audience '{Audience}' is accepted although --{Option} is '{Expected}'. They differ by a trailing slash; use the same value in the issuer and the option")]

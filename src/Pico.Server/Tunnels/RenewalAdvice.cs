@@ -32,7 +32,7 @@ internal static class RenewalAdvice
     {
         { LacksKeys: true } => "The server cannot fetch all keys: check its log.",
         { IsKeyMissing: true } =>
-            "If the cluster has a new signing key, read the keys from its API server and add them to its JWKS. See docs/rotation.md#signing-keys.",
+            "If the cluster has a new signing key, read the keys from its API server and add them to its JWKS. See docs/revoke-and-rotate.md#signing-keys.",
         { Failure: TokenFailure.NotYetValid } => "That cluster's clock is ahead of the servers'. Synchronize the clocks.",
         { Failure: TokenFailure.Expired } => "Synchronize the clocks of that cluster and of the servers.",
         { Failure: TokenFailure.Issuer or TokenFailure.Audience } => "Make the servers' issuer and audience for that cluster match its tokens.",

@@ -28,8 +28,8 @@ internal static class IssuerDefinitions
             + "\"*\": [\"eu-*\"]}. Otherwise the pico.endpoints claim applies.")
         .Add(
             "upstream.auth.unclaimed", OptionTypes.Choice(("open", UnclaimedPolicy.Open), ("prefix", UnclaimedPolicy.Prefix)), o => o.Unclaimed, (o, v) => o.Unclaimed = v,
-            "Which of this cluster's ServiceAccounts may register endpoints that no PicoEndpoint claims. 'open': any account. 'prefix': accounts in namespace "
-            + "'shop' may register 'shop' and 'shop-*'.");
+            "Which of this cluster's ServiceAccounts may register endpoints that no PicoEndpoint claims. "
+            + "'open': those of the first namespace that registers the ID. 'prefix': accounts in namespace 'shop' may register 'shop' and 'shop-*'.");
 
     private static IssuerOptions? Read(JsonElement item, ICollection<string> errors)
     {

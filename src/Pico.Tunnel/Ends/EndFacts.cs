@@ -62,7 +62,9 @@ public readonly record struct EndFacts(EndWitness Witness, StreamError Code, End
     public bool EndsByCancel { get; init; }
 
     /// <summary>True if a node reset the session on behalf of its agent, which stopped, was silent for too long, or had an expired token.</summary>
-    /// <remarks>On the wire, that is a <c>ServiceReset</c> with a message (docs/protocol.md, section 8). So no other one may carry a message.</remarks>
+    /// <remarks>
+    /// On the wire, that is a <c>ServiceReset</c> with a message (docs/contributing/protocol.md, section 8). So no other one may carry a message.
+    /// </remarks>
     public bool IsAgentGone { get; init; }
 
     /// <summary>In <c>forward</c> and the agent: why the connection's last tunnel has ended, if it has.</summary>

@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>What the service behind an endpoint speaks. The value is the byte on the wire (docs/protocol.md, REGISTER).</summary>
+/// <summary>What the service behind an endpoint speaks. The value is the byte on the wire (docs/contributing/protocol.md, REGISTER).</summary>
 public enum EndpointProtocol : byte
 {
     /// <summary>HTTP/1.1 (and WebSocket) on a byte stream.</summary>

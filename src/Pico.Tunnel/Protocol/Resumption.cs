@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>The fields of HELLO by which a tunnel goes on over another connection (docs/protocol.md, section 7).</summary>
+/// <summary>The fields of HELLO by which a tunnel goes on over another connection (docs/contributing/protocol.md, section 7).</summary>
 public sealed record Resumption
 {
     /// <summary>The tunnel's number at its node.</summary>

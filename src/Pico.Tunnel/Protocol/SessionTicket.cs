@@ -1,6 +1,6 @@
 namespace Pico.Tunnel.Protocol;
 
-/// <summary>The fields of OPEN and ACCEPT that make a stream a leg of a session (docs/protocol.md, section 8).</summary>
+/// <summary>The fields of OPEN and ACCEPT that make a stream a leg of a session (docs/contributing/protocol.md, section 8).</summary>
 public sealed record SessionTicket
 {
     /// <summary>

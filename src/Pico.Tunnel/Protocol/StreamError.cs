@@ -2,7 +2,7 @@ namespace Pico.Tunnel.Protocol;
 
 /// <summary>
 /// Why one stream was refused or reset. Its failure leaves the tunnel and its other streams alone.
-/// The value is the code on the wire (docs/protocol.md, REFUSE and RESET).
+/// The value is the code on the wire (docs/contributing/protocol.md, REFUSE and RESET).
 /// </summary>
 public enum StreamError : ushort
 {

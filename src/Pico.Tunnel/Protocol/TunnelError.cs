@@ -1,7 +1,7 @@
 namespace Pico.Tunnel.Protocol;
 
 /// <summary>
-/// Why a tunnel ends or was not admitted. The value is the code on the wire (docs/protocol.md, GO_AWAY).
+/// Why a tunnel ends or was not admitted. The value is the code on the wire (docs/contributing/protocol.md, GO_AWAY).
 /// Values from 1000 are never on the wire: they are what this side saw.
 /// </summary>
 public enum TunnelError : ushort

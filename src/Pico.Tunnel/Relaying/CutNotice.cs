@@ -21,7 +21,7 @@ public enum CutCause
 
 /// <summary>
 /// Reports cut connections to a node, for its metrics. The sender has no lasting metrics, being a forwarder or an exiting node.
-/// The notice travels as an OPEN that every node refuses (docs/protocol.md, section 8).
+/// The notice travels as an OPEN that every node refuses (docs/contributing/protocol.md, section 8).
 /// </summary>
 /// <param name="EndpointId">Where the connections led.</param>
 /// <param name="Cause">Why they were cut.</param>

@@ -6,7 +6,7 @@ using Pico.Tunnel.Protocol;
 namespace Pico.Tunnel.Resuming;
 
 /// <summary>
-/// One byte stream over successive connections (docs/protocol.md, section 7). The tunnel above it notices nothing but a pause.
+/// One byte stream over successive connections (docs/contributing/protocol.md, section 7). The tunnel above it notices nothing but a pause.
 /// <code>
 ///   connected ──fails, or Drop──▶ without a connection ──Attach──▶ connected: both sides send again what was not acknowledged
 ///       └──Attach: the newer one wins──▶ connected          └──StopResuming──▶ over

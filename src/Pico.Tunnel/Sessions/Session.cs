@@ -8,7 +8,7 @@ using Pico.Tunnel.Streams;
 namespace Pico.Tunnel.Sessions;
 
 /// <summary>
-/// One end of a TCP connection that outlives the servers it passes (docs/protocol.md, section 8). The forwarder and the agent each have one.
+/// One end of a TCP connection that outlives the servers it passes (docs/contributing/protocol.md, section 8). The forwarder and the agent each have one.
 /// <code>
 ///   forwarder ══ leg ══ node ══ leg ══ agent       a leg is an ordinary stream; the nodes keep nothing
 ///

@@ -15,7 +15,7 @@ internal enum NodeEvent
     Stop,
 }
 
-/// <summary>Tolerates the losses that <c>docs/rolls.md</c> lists, and only while their cause lasts. Any thread.</summary>
+/// <summary>Tolerates the losses that <c>docs/availability.md#rolling-updates</c> lists, and only while their cause lasts. Any thread.</summary>
 internal sealed class ListedLosses(SoakContext context)
 {
     // The timestamp at which the latest event of each kind was over. It lies in the future while the event lasts.

@@ -13,44 +13,45 @@ namespace Pico.ClusterTests.Docs;
 [RunsLast(3)]
 public sealed partial class DocumentedCommandsTests(PicoRelease pico)
 {
-    private const string FirstPage = "docs/getting-started.md";
-    private const string CustomerPage = "docs/remote-services.md";
-    private const string LastPage = "docs/observability.md";
+    private const string FirstPage = "docs/install.md#install-with-helm";
+    private const string SamplePage = "README.md#quick-start";
+    private const string ClusteringPage = "docs/availability.md";
+    private const string CustomerPage = "docs/connect-a-customer.md#connect-a-real-customer";
+    private const string LastPage = "docs/monitoring.md";
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
 
-    /// <summary>Their examples need the samples of the first page, so they run before that page cleans up.</summary>
-    private static readonly string[] SamplePages = ["docs/picoendpoint.md", "docs/clustering.md"];
+    /// <summary>The last two need the quick start's sample, and run before it is removed.</summary>
+    private static readonly string[] SamplePages = [FirstPage, SamplePage, "docs/picoendpoint.md", ClusteringPage];
 
     /// <summary>In this order: each page builds on what the one before has left.</summary>
-    private static readonly string[] ProductionPages = ["docs/kubernetes.md", CustomerPage, LastPage];
+    private static readonly string[] ProductionPages = ["docs/production.md", CustomerPage, LastPage];
 
-    private static readonly string[] Pages = [FirstPage, .. SamplePages, .. ProductionPages];
+    private static readonly string[] Pages = [.. SamplePages, .. ProductionPages];
 
-    /// <summary>Pages whose commands are not run here, beside those of <see cref="Remote.Page"/>.</summary>
+    /// <summary>Pages and sections whose commands are not run here, beside those of <see cref="Remote.Page"/>.</summary>
     private static readonly Dictionary<string, string> NotHere = new()
     {
-        ["README.md"] = "begins with a new installation: QuickStartTests",
-        ["docs/install.md"] = "needs the files of a release: PackagedChartTests",
-        ["docs/upgrade.md"] = "follows the other guides: GuideValuesTests",
+        ["README.md#next-steps"] = "ends the trial: QuickStartTests",
+        ["docs/connect-a-customer.md#try-it-with-a-sample-customer"] = "needs the trial's images: QuickStartTests",
+        ["docs/install.md#other-ways-to-install"] = "needs the files of a release: PackagedChartTests",
+        ["docs/upgrade.md"] = "follows the other guides: GuideValuesTests and RestoreTests",
         ["docs/sidecars.md"] = "restarts the workloads of all namespaces: RestartCommandTests",
         ["docs/teams.md"] = "needs users who may only edit their namespace: TeamsGuideTests",
-        ["docs/backup.md"] = "needs a release with customers: RestoreTests",
-        ["docs/sign-up.md"] = "needs the sample and a browser: SignUpTests",
-        ["docs/public-url.md"] = "begins with a new installation: PublicUrlTests",
+        ["docs/manage-customers.md#automate-sign-up"] = "needs the sample and a browser: SignUpTests",
+        ["docs/publish.md"] = "begins with a new installation: IngressGuideTests and PublicUrlTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests",
         ["docs/reach-clusters.md"] = "needs two clusters: ReachTests",
-        ["docs/rotation.md"] = "needs two clusters: RotationTests",
-        ["docs/ingress.md"] = "needs an ingress controller: IngressGuideTests",
+        ["docs/revoke-and-rotate.md"] = "needs two clusters: RotationTests",
         ["docs/runbook.md"] = "needs a customer: CustomerConditionsTests",
-        ["docs/door.md"] = "needs a customer: RemoteServiceTests",
-        ["docs/security.md"] = "creates the Secret that other guides need: PublicUrlTests and SignUpTests",
+        ["docs/many-customers.md"] = "needs a customer: RemoteServiceTests",
+        ["docs/tokens.md"] = "creates the Secret that other guides need: PublicUrlTests and SignUpTests",
     };
 
     /// <summary>Commands that are not run here, by how they begin.</summary>
     private static readonly (string Pattern, string Why)[] Left =
     [
-        ("^(make|kind) ", "builds the images again, and loads them: CloneTests of Pico.IntegrationTests"),
+        ("^(make|kind|helm install pico artifacts/trial)", "installs the trial's images: QuickStartTests"),
         ("pico-upstream-certificate", "needs cert-manager"),
         ("configmap search-ca", "needs a Service with a private CA: PrivateCaTests"),
     ];
@@ -61,13 +62,12 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
         var kubectl = await pico.ClusterWithoutItAsync();
         await using var database = await PostgresService.StartAsync();
         await using var terminal = await Terminal.OpenAsync(pico, await FindStandInsAsync(kubectl, database.Port));
-        var setUp = Commands(FirstPage).TakeWhile(c => !c.Text.StartsWith("kubectl delete ", StringComparison.Ordinal)).ToArray();
         try
         {
-            await FollowAsync(terminal, FirstPage, setUp);
             foreach (var page in SamplePages)
                 await FollowAsync(terminal, page, Commands(page));
-            await FollowAsync(terminal, FirstPage, Commands(FirstPage).Skip(setUp.Length));
+            await kubectl.RunAsync("delete", "namespace", "demo-shop");
+            await FollowAsync(terminal, FirstPage, Terminal.ToWorkingDirectory);
             // The next pages create private keys, which git clean would delete from the clone.
             await terminal.RunAsync(new(FirstPage, 0, """[[ -d $CLONE/charts && $PWD/ != "$CLONE"/* ]]"""));
             foreach (var page in ProductionPages)
@@ -89,8 +89,8 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
     [Fact]
     public void EveryCommandThatNeedsACluster_IsOnOneOfThesePages()
     {
-        var elsewhere = DocumentedCommand.Pages.Except([.. Pages, .. NotHere.Keys, .. Remote.Page.Names])
-            .SelectMany(DocumentedCommand.Of).Where(c => NeedsCluster().IsMatch(c.Text));
+        string[] tested = [.. Pages, .. NotHere.Keys, .. Remote.Page.Names];
+        var elsewhere = DocumentedCommand.Pages.SelectMany(page => DocumentedCommand.Outside(page, tested)).Where(c => NeedsCluster().IsMatch(c.Text));
         var run = Pages.SelectMany(Commands).Select(c => c.Text).ToArray();
 
         Assert.Empty(elsewhere);
@@ -100,9 +100,7 @@ public sealed partial class DocumentedCommandsTests(PicoRelease pico)
 
     private static IEnumerable<DocumentedCommand> Commands(string page) => page switch
     {
-        // RemoteServiceTests run the rest of that page, which begins with a second invitation.
-        CustomerPage => DocumentedCommand.Of(page).TakeWhile((c, index) => index == 0 || !c.Text.StartsWith("pico invite", StringComparison.Ordinal)),
-        LastPage or "docs/clustering.md" => DocumentedCommand.Of(page).Where(c => NeedsCluster().IsMatch(c.Text)),
+        LastPage or ClusteringPage => DocumentedCommand.Of(page).Where(c => NeedsCluster().IsMatch(c.Text)),
         _ => DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern))),
     };
 

@@ -12,14 +12,15 @@ namespace Pico.ClusterTests.Docs;
 public sealed partial class GuideValuesTests(PicoRelease pico)
 {
     private const string Home = PicoRelease.Namespace;
-    private const string FirstPage = "docs/getting-started.md";
-    private const string ProductionPage = "docs/kubernetes.md";
-    private const string IngressPage = "docs/ingress.md";
-    private const string PublicPage = "docs/public-url.md";
+    private const string FirstPage = "docs/install.md#install-with-helm";
+    private const string ProductionPage = "docs/production.md";
+    private const string PublishPage = "docs/publish.md";
+    private const string IngressPage = $"{PublishPage}#use-an-ingress-or-gateway";
+    private const string PublicPage = $"{PublishPage}#terminate-tls-at-the-servers";
     private const string WorkloadPage = "docs/workload-clusters.md";
-    private const string PolicyPage = "docs/network-policies.md";
-    private const string UpgradePage = "docs/upgrade.md";
-    private const string RotationPage = "docs/rotation.md";
+    private const string PolicyPage = $"{ProductionPage}#network-policies";
+    private const string UpgradePage = "docs/upgrade.md#upgrade-pico";
+    private const string RotationPage = "docs/revoke-and-rotate.md";
 
     /// <summary>Each value that a step has set so far, by its path.</summary>
     private readonly Dictionary<string, string> _expected = [];
@@ -32,7 +33,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
         await FollowAsync(terminal, ProductionPage);
         await AddAsync(terminal, PolicyPage, "egress.yaml", "servers.args");
         await FollowAsync(terminal, publishingPage);
-        await AddAsync(terminal, "docs/security.md", "revoked.yaml", "servers.args");
+        await AddAsync(terminal, RotationPage, "revoked.yaml", "servers.args");
         await FollowAsync(terminal, UpgradePage);
 
         Assert.Equal("\"pico-clients\"", _expected["auth.clients.keysSecret"]);
@@ -80,7 +81,7 @@ public sealed partial class GuideValuesTests(PicoRelease pico)
     {
         var upgrades = DocumentedCommand.Pages.SelectMany(DocumentedCommand.Of).Where(command => Upgrade().IsMatch(command.Text)).ToList();
 
-        Assert.Equal([IngressPage, ProductionPage, PublicPage, RotationPage, UpgradePage], upgrades.Select(command => command.Page).Distinct());
+        Assert.Equal([ProductionPage, PublishPage, RotationPage, ManualPage.FileOf(UpgradePage)], upgrades.Select(command => command.Page).Distinct());
         Assert.All(upgrades, command => Assert.DoesNotContain("reuse", command.Text, StringComparison.Ordinal));
     }
 

@@ -8,12 +8,12 @@ using Pico.IntegrationTests.Docs;
 
 namespace Pico.ClusterTests.Docs;
 
-/// <summary>The commands of docs/ingress.md work as they are written. A real Traefik runs on this machine, which needs a route to the pods.</summary>
+/// <summary>The commands for an Ingress work as they are written. A real Traefik runs on this machine, which needs a route to the pods.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(3)]
 public sealed class IngressGuideTests(PicoRelease pico)
 {
-    private const string Guide = "docs/ingress.md";
+    private const string Guide = "docs/publish.md#use-an-ingress-or-gateway";
     private const string SmallValues = "server.replicas=1,controller.replicas=1";
 
     /// <summary>Not the guide's name, because the cluster may have a Traefik of its own.</summary>
@@ -44,7 +44,7 @@ public sealed class IngressGuideTests(PicoRelease pico)
         .. Terminal.ToWorkingDirectory,
         new(Guide, 0, $"echo --set {SmallValues} >> servers.args"),
         .. Remote.Page.ClientKeyCommands,
-        .. DocumentedCommand.Of("docs/public-url.md").Where(command => command.Text.Contains("test.token", StringComparison.Ordinal)),
+        .. Remote.Page.TestTokenCommands,
     ];
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class IngressGuideTests(PicoRelease pico)
             "--global.checkNewVersion=false", "--global.sendAnonymousUsage=false", "--accessLog",
             $"--providers.kubernetesIngress.ingressClass={IngressClass}", $"--providers.kubernetesIngress.namespaces={PicoRelease.Namespace}",
             $"--entryPoints.websecure.address=127.0.0.1:{_port}",
-            File.ReadLines(Path.Combine(Repository.Root, Guide)).Single(line => line.StartsWith("--entryPoints.", StringComparison.Ordinal)),
+            ManualPage.Read(Guide).Single(line => line.StartsWith("--entryPoints.", StringComparison.Ordinal)),
         ],
         // With KUBERNETES_SERVICE_HOST, as on a CI runner in a pod, Traefik would ignore KUBECONFIG.
         new Dictionary<string, string>(kubectl.Environment) { ["NO_PROXY"] = "*", ["KUBERNETES_SERVICE_HOST"] = "" });

@@ -4,13 +4,13 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.ClusterTests.Docs;
 
-/// <summary>The commands of docs/public-url.md work as they are written, on a new installation. This machine is the laptop.</summary>
+/// <summary>The commands for a public URL work as they are written, on a new installation. This machine is the laptop.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(3)]
 public sealed class PublicUrlTests(PicoRelease pico)
 {
-    private const string Guide = "docs/public-url.md";
-    private const string ProductionPage = "docs/kubernetes.md";
+    private const string Guide = "docs/publish.md#terminate-tls-at-the-servers";
+    private const string ProductionPage = "docs/production.md";
 
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -39,7 +39,9 @@ public sealed class PublicUrlTests(PicoRelease pico)
         var staying = new List<BackgroundProcess>();
         try
         {
-            foreach (var command in certificates.Concat(Remote.Page.ClientKeyCommands).Concat(DocumentedCommand.Of(Guide)))
+            DocumentedCommand[] commands =
+                [.. certificates, .. Remote.Page.ClientKeyCommands, .. Remote.Page.TestTokenCommands, .. DocumentedCommand.Of(Guide)];
+            foreach (var command in commands)
             {
                 var text = standIns.Aggregate(command.Text, (result, standIn) => result.Replace(standIn.Shown, standIn.Here, StringComparison.Ordinal));
                 if (text.StartsWith("export ", StringComparison.Ordinal))

@@ -4,7 +4,8 @@ using Pico.IntegrationTests.Docs;
 namespace Pico.ClusterTests.Docs;
 
 /// <summary>
-/// The README's commands work when they are pasted: the test neither waits between those of one section, nor repeats any.
+/// The README's commands, and those of the sample customer, work with the images of <c>make trial</c> when they are pasted:
+/// the test neither waits between those of one section, nor repeats any.
 /// The samples are applied unchanged. Nodes that cannot pull their public images need those of <c>tests/images stand-ins</c>.
 /// </summary>
 [Collection(nameof(Alone))]
@@ -19,31 +20,34 @@ public sealed class QuickStartTests(PicoRelease pico)
         "chromium-headless-shell --disable-background-networking --hide-scrollbars --window-size=1200,560 --timeout=8000"
         + (Environment.IsPrivilegedProcess ? " --no-sandbox" : "");
 
-    private static readonly List<DocumentedCommand> Readme = DocumentedCommand.Of("README.md");
+    /// <summary>What <c>tests/images trial</c> has kept of <c>make trial</c>.</summary>
+    private static readonly string Trial = Path.Combine(Repository.Root, "artifacts", "test-images", "trial");
 
-    private static List<DocumentedCommand> Expose => Between("helm install ", "x-pico-endpoint: orders");
+    /// <summary>The commands after those that build and load the images.</summary>
+    private static List<DocumentedCommand> Expose =>
+        [.. DocumentedCommand.Of("README.md#quick-start").SkipWhile(command => !command.Text.StartsWith("helm ", StringComparison.Ordinal))];
 
-    private static List<DocumentedCommand> Query => Between("customer.yaml", " logs ");
-
-    private static List<DocumentedCommand> CleanUp => Between("kubectl delete ", "helm uninstall ");
+    /// <summary>The chart keeps its default values, unless the cluster pulls the images from a registry.</summary>
+    private static (string Shown, string Here)[] StandIns => Images.Registry.Length == 0
+        ? []
+        : [("helm install ", $"helm install --set images.registry={Images.Registry} "), ($"pico-agent:{Images.ChartVersion}-trial", Images.TrialAgent)];
 
     [Fact]
-    public void QuickStart_TakesFiveCommandsToAResponse_AndFiveMoreToAQuery()
-    {
-        Assert.InRange(Expose.Count, 1, 5);
-        Assert.InRange(Query.Count, 1, 5);
-        Assert.Equal(Between("helm install ", "helm uninstall "), Expose.Concat(Query).Concat(CleanUp));
-    }
+    public void QuickStart_TakesFiveCommands_FromTheImagesToAResponse() => Assert.InRange(Expose.Count, 1, 5);
 
     [Fact]
     public async Task QuickStart_FromTheChartToTheCleanUp_WorksAsItIsWritten()
     {
+        Assert.True(Directory.Exists(Trial), "The trial's images are missing: run `make test-images` first.");
         var kubectl = await pico.ClusterWithoutItAsync();
-        await using var terminal = await Terminal.OpenAsync(pico);
+        await using var terminal = await Terminal.OpenAsync(pico, StandIns);
         try
         {
-            await terminal.RunAsync(Readme[IndexOf("export PATH=")]);
+            await terminal.RunAsync(new("README.md", 0, $"ln -s '{Trial}' artifacts/trial"));
             Assert.Contains("Hello from orders-", await PasteAsync(terminal, Expose), StringComparison.Ordinal);
+
+            var images = await kubectl.RunAsync("get", "pods", "--namespace", PicoRelease.Namespace, "--output", "jsonpath={..spec.containers[*].image}");
+            Assert.All(images.Split(), image => Assert.EndsWith("-trial", image, StringComparison.Ordinal));
 
             // The README gives these two steps in its text.
             var request = Expose[^1];
@@ -54,11 +58,11 @@ public sealed class QuickStartTests(PicoRelease pico)
             if (Environment.GetEnvironmentVariable("PICO_TEST_PICTURES") is { } pictures)
                 await terminal.RunAsync(request with { Text = $"{Screenshot} --screenshot='{pictures}/status-quick-start.png' http://localhost:8003/" });
 
-            var query = await PasteAsync(terminal, Query);
+            var query = await PasteAsync(terminal, DocumentedCommand.Of("docs/connect-a-customer.md#try-it-with-a-sample-customer"));
             Assert.Contains("has no TLS", query, StringComparison.Ordinal);
             Assert.Contains("PostgreSQL ", query, StringComparison.Ordinal);
 
-            await PasteAsync(terminal, CleanUp);
+            await PasteAsync(terminal, DocumentedCommand.Of("README.md#next-steps"));
             Assert.Empty(await kubectl.RunAsync(["get", "namespace", .. Namespaces, "--ignore-not-found"]));
             Assert.Empty(await kubectl.RunAsync("get", "picocustomer/acme", "--namespace", PicoRelease.Namespace, "--ignore-not-found"));
         }
@@ -83,8 +87,4 @@ public sealed class QuickStartTests(PicoRelease pico)
 
         return string.Concat(outputs);
     }
-
-    private static List<DocumentedCommand> Between(string first, string last) => Readme[IndexOf(first)..(IndexOf(last) + 1)];
-
-    private static int IndexOf(string text) => Readme.IndexOf(Assert.Single(Readme, command => command.Text.Contains(text, StringComparison.Ordinal)));
 }

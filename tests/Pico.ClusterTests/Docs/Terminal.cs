@@ -21,14 +21,12 @@ internal sealed class Terminal : IAsyncDisposable
     private Terminal(Kubectl kubectl, (string Shown, string Here)[] standIns)
     {
         _environment = kubectl.Environment;
-        // The two names differ only if the images under test are in a registry, or belong to a named release.
-        _standIns = [($"pico-agent:{Images.ChartVersion}", Images.Agent), ("~/", $"{_home.Path}/"), .. standIns];
+        _standIns = [("~/", $"{_home.Path}/"), .. standIns];
         _prelude = $"set -eo pipefail\ncd '{_clone.Path}'\n";
     }
 
-    /// <summary>The commands with which the first tutorial leads to the working directory of the other guides.</summary>
-    public static IEnumerable<DocumentedCommand> ToWorkingDirectory =>
-        DocumentedCommand.Of("docs/getting-started.md").SkipWhile(command => !command.Text.StartsWith("export VERSION=", StringComparison.Ordinal));
+    /// <summary>The commands with which the manual leads to the working directory of its guides.</summary>
+    public static IEnumerable<DocumentedCommand> ToWorkingDirectory => DocumentedCommand.Of("docs/install.md#prepare-a-working-directory");
 
     /// <summary>Prepares the folder. <paramref name="standIns"/> replace text in the pages' commands and files.</summary>
     public static async Task<Terminal> OpenAsync(PicoRelease pico, params (string Shown, string Here)[] standIns)

@@ -20,6 +20,9 @@ internal static class Images
 
     public static string Agent { get; } = Name("pico-agent", Version);
 
+    /// <summary>The agent of <c>make trial</c>.</summary>
+    public static string TrialAgent { get; } = Name("pico-agent", $"{ChartVersion}-trial");
+
     /// <summary>The agent of the last release.</summary>
     public static string ReleasedAgent { get; } = Name("pico-agent", LastRelease.Commit);
 

@@ -25,7 +25,7 @@ internal sealed class AccountScene(PicoRelease pico) : IAsyncDisposable
     /// <summary>What a container needs under the namespace's quota.</summary>
     public const string Resources = "resources: {requests: {cpu: 100m, memory: 32Mi}, limits: {memory: 256Mi}}";
 
-    private const string Guide = "docs/remote-services.md";
+    private const string Guide = "docs/connect-a-customer.md#connect-a-real-customer";
 
     private readonly TempFolder _folder = new();
     private readonly List<BackgroundProcess> _agents = [];

@@ -11,13 +11,12 @@ using static Pico.ClusterTests.Remote.RemoteScene;
 namespace Pico.ClusterTests.Remote;
 
 /// <summary>
-/// What a reader of docs/kubernetes.md and docs/tcp-balancer.md builds, from their values, commands and HAProxy file:
+/// What a reader of docs/production.md and docs/production.md#load-balancers builds, from their values, commands and HAProxy file:
 /// servers with a certificate for the public name alone. HAProxy and the customers run on the tests' machine. The cluster is without Pico afterwards.
 /// </summary>
 internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
 {
-    private const string ProductionPage = "docs/kubernetes.md";
-    private const string BalancerPage = "docs/tcp-balancer.md";
+    private const string ProductionPage = "docs/production.md";
     private const string PublicName = "agents.example.com";
 
     private readonly TempFolder _folder = new();
@@ -55,9 +54,9 @@ internal sealed partial class BalancedScene(PicoRelease pico) : IAsyncDisposable
 
         var nodes = (await kubectl.RunAsync("get", "nodes", "--output", """jsonpath={..addresses[?(@.type=="InternalIP")].address}""")).Split();
         var production = _folder.Write("values.yaml", Page.Yaml(ProductionPage, "values.yaml"));
-        var balancer = Page.Yaml(BalancerPage, "balancer.yaml").Replace("192.0.2.1/", $"{AddressTowards(nodes[0])}/");
+        var balancer = Page.Yaml(ProductionPage, "balancer.yaml").Replace("192.0.2.1/", $"{AddressTowards(nodes[0])}/");
         _valueFiles = $"{production},{_folder.Write("balancer.yaml", balancer)}";
-        var file = BalancerFile().Match(await File.ReadAllTextAsync(Path.Combine(Repository.Root, BalancerPage))).Groups[1].Value;
+        var file = BalancerFile().Match(await File.ReadAllTextAsync(Path.Combine(Repository.Root, ProductionPage))).Groups[1].Value;
         file = NodeAddress().Replace(file, node => nodes[int.Parse(node.Groups[1].Value) % nodes.Length]);
         _balancerFile = file.Replace(":443", $"127.0.0.1:{_port}");
         await Task.WhenAll(UpgradeAsync(), Client.StartAsync(), _customer.StartAsync());

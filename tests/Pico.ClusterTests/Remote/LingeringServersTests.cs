@@ -4,7 +4,10 @@ using static Pico.ClusterTests.Remote.RemoteScene;
 
 namespace Pico.ClusterTests.Remote;
 
-/// <summary>What docs/rolls.md promises, behind HAProxy and with TLS. It is one story of a quarter of an hour, since each step needs the one before.</summary>
+/// <summary>
+/// What docs/availability.md#rolling-updates promises, behind HAProxy and with TLS. It is one story of a quarter of an hour, since each step needs the one
+/// before.
+/// </summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
 [Trait(UnderLoad.Trait, UnderLoad.Runs)]

@@ -6,18 +6,26 @@ namespace Pico.ClusterTests.Remote;
 /// <summary>The commands, files and recipes of the pages on customers' services. The tests take them from there, so the pages cannot drift.</summary>
 internal static partial class Page
 {
-    private const string RecipePage = "docs/remote-services.md";
+    private const string RecipePage = "docs/connect-a-customer.md";
+    private const string CustomersPage = "docs/manage-customers.md";
 
-    /// <summary>The pages, from the repository's root.</summary>
-    public static IReadOnlyList<string> Names { get; } = [RecipePage, "docs/records.md"];
+    /// <summary>The sections that need neither the quick start nor the sample for sign-up.</summary>
+    public static IReadOnlyList<string> Names { get; } =
+    [
+        $"{RecipePage}#connect-a-real-customer", $"{RecipePage}#give-a-customer-a-service", $"{RecipePage}#troubleshooting",
+        $"{RecipePage}#suspend-or-delete-a-customer", $"{RecipePage}#other-kinds-of-service",
+        $"{CustomersPage}#change-a-picocustomer", $"{CustomersPage}#manage-customers-without-kubernetes", $"{CustomersPage}#authenticate-with-a-jwt",
+    ];
 
     /// <summary>The arguments for <c>pico invite</c> in the table of recipes.</summary>
     public static IEnumerable<string> Recipes =>
         Recipe().Matches(File.ReadAllText(Path.Combine(Repository.Root, RecipePage))).Select(row => row.Groups["argument"].Value);
 
     /// <summary>The commands that create the client signing key and its Secret.</summary>
-    public static IEnumerable<DocumentedCommand> ClientKeyCommands =>
-        DocumentedCommand.Of("docs/security.md").Where(command => command.Text.Contains("clients", StringComparison.Ordinal));
+    public static IEnumerable<DocumentedCommand> ClientKeyCommands => DocumentedCommand.Of("docs/tokens.md#create-the-client-signing-key");
+
+    /// <summary>The commands that create the token of <c>helm test</c> and its Secret.</summary>
+    public static IEnumerable<DocumentedCommand> TestTokenCommands => DocumentedCommand.Of("docs/publish.md#create-a-test-token");
 
     /// <summary>The one command that begins with <paramref name="start"/>.</summary>
     public static string Command(string start) =>

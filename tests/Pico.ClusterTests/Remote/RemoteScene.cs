@@ -42,7 +42,7 @@ public sealed class RemoteScene(PicoRelease pico) : IAsyncDisposable
 
     /// <summary>Installs or upgrades the release with the page's values, and more as for <c>--set</c>.</summary>
     internal Task InstallAsync(params IEnumerable<string> values) =>
-        pico.InstallFromAsync(_folder.Write("values.yaml", Page.Yaml("docs/kubernetes.md", "ingress.yaml") + Page.Yaml("keys.yaml")),
+        pico.InstallFromAsync(_folder.Write("values.yaml", Page.Yaml("docs/production.md", "ingress.yaml") + Page.Yaml("keys.yaml")),
             ["server.services.upstream.type=NodePort", .. values]);
 
     /// <summary>Runs a command on the operator's machine, and returns its output.</summary>

@@ -37,7 +37,8 @@ public sealed partial class RemoteServiceTests
         await scene.InviteAsync("umbrella");
         var secrets = $"{(await scene.Kubectl.FindAsync(Home, "pcu/umbrella"))!["spec"]!["credentials"]}";
 
-        await scene.ShellAsync(DocumentedCommand.Of("docs/door.md")[0].Text.Replace("acme", "umbrella", StringComparison.Ordinal));
+        var addProxy = DocumentedCommand.Of("docs/many-customers.md#add-a-proxy-endpoint")[0];
+        await scene.ShellAsync(addProxy.Text.Replace("acme", "umbrella", StringComparison.Ordinal));
 
         var record = await scene.Kubectl.UntilAsync("the controller has seen the entry", Home, "pcu/umbrella", Patience, (JsonNode customer) =>
             customer["status"]?["heldIds"] is JsonArray held && held.Any(id => (string?)id == "umbrella-net"));
@@ -173,7 +174,7 @@ public sealed partial class RemoteServiceTests
     // Sets the value that the page shows. No server may restart for it.
     private async Task RevokeAsync(string subject)
     {
-        Assert.NotNull(Rendering.Parse(Page.Yaml("docs/security.md", "revoked.yaml")).Objects[0].Json["auth"]!["agents"]!["revoked"]);
+        Assert.NotNull(Rendering.Parse(Page.Yaml("docs/revoke-and-rotate.md", "revoked.yaml")).Objects[0].Json["auth"]!["agents"]!["revoked"]);
         var before = await GenerationAsync();
         await scene.InstallAsync($"auth.agents.revoked={{{subject}}}");
         Assert.Equal(before, await GenerationAsync());

@@ -126,7 +126,7 @@ public sealed class SharedWorkersTests(PicoRelease pico)
                   containers: [{name: main, {{common}}, env: [{name: NODE_PATH, value: /peers}], command: [sh, -c, "{{AccountScene.Stay}}"]}]
             """);
         var place = scene.Jobs.Name;
-        await scene.Kubectl.RunAsync("patch", "deployment/workers", "--namespace", place, "--patch", Page.Yaml("docs/workers.md", "workers.yaml"));
+        await scene.Kubectl.RunAsync("patch", "deployment/workers", "--namespace", place, "--patch", Page.Yaml("docs/many-customers.md", "workers.yaml"));
         await scene.Kubectl.RunAsync("scale", "deployment/workers", "--namespace", place, "--replicas", "2");
         var pods = await scene.Kubectl.UntilAsync(
             "two workers run", place, "pods -l pico.dev/forwarder=sidecar", Patience, found => found.Count == 2 && found.All(PicoRelease.IsReady));

@@ -29,8 +29,8 @@ public sealed class LostProtectionTests(PicoRelease pico)
         const string Loss = "refused: the proxy port's token authentication, example.com from proxy.base-domain, globex from auth.agents.revoked";
         const string OtherKeys = "--set=server.config.proxy.auth.jwks-url=https://example.com/keys,server.config.proxy.base-domain=example.com";
         using var folder = new TempFolder();
-        var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/ingress.md", "clients.yaml"))}";
-        var revoked = $"--values={folder.Write("revoked.yaml", Page.Yaml("docs/security.md", "revoked.yaml"))}";
+        var clients = $"--values={folder.Write("clients.yaml", Page.Yaml("docs/publish.md", "clients.yaml"))}";
+        var revoked = $"--values={folder.Write("revoked.yaml", Page.Yaml("docs/revoke-and-rotate.md", "revoked.yaml"))}";
         await using var scene = await CreateNamespaceAsync();
         await using var release = new SmallRelease(scene) { Program = program, Chart = await Helm.ExportReleasedAsync(folder) };
         await FindLossAsync(release, clients, revoked); // revision 1

@@ -8,7 +8,8 @@ using Pico.IntegrationTests.Fixtures;
 namespace Pico.ClusterTests.SignUp;
 
 /// <summary>
-/// What a reader of docs/sign-up.md builds: a release with the Role and the clients' key, and outside the cluster a customer's web service.
+/// What a reader of docs/manage-customers.md#automate-sign-up builds: a release with the Role and the clients' key, and outside the cluster a customer's web
+/// service.
 /// The tests' machine must reach the node ports. The cluster is without Pico afterwards.
 /// </summary>
 public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
@@ -22,7 +23,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
     /// <summary>The time-out of every wait.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
-    private const string Guide = "docs/sign-up.md";
+    private const string Guide = "docs/manage-customers.md#automate-sign-up";
 
     private readonly List<BackgroundProcess> _running = [];
     private readonly Dictionary<string, string> _addresses = [];
@@ -72,7 +73,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
     internal Task UntilReachedAsync(string customer) =>
         Eventually.TrueAsync($"{customer} answers", Patience, async _ => (await TryAsync(Documented("curl --proxy", customer))).Text.Trim() == Greeting);
 
-    /// <summary>Starts a pod with the annotation and the account of docs/workers.md, and returns its name.</summary>
+    /// <summary>Starts a pod with the annotation and the account of docs/many-customers.md#use-shared-workers, and returns its name.</summary>
     internal async Task<string> StartWorkerAsync()
     {
         var place = _jobs!.Name;
@@ -90,7 +91,7 @@ public sealed class SignUpScene(PicoRelease pico) : IAsyncDisposable
                   terminationGracePeriodSeconds: 1
                   containers: [{name: main, image: {{Images.Clients}}, command: [sh, -c, "{{AccountScene.Stay}}"]}]
             """);
-        await Kubectl.RunAsync("patch", "deployment/workers", "--namespace", place, "--patch", Page.Yaml("docs/workers.md", "workers.yaml"));
+        await Kubectl.RunAsync("patch", "deployment/workers", "--namespace", place, "--patch", Page.Yaml("docs/many-customers.md", "workers.yaml"));
         await Kubectl.RunAsync("scale", "deployment/workers", "--namespace", place, "--replicas", "1");
         var pods = await Kubectl.UntilAsync(
             "a worker runs", place, "pods -l pico.dev/forwarder=sidecar", Patience, found => found.Count == 1 && found.All(PicoRelease.IsReady));

@@ -7,7 +7,7 @@ using static Pico.ClusterTests.SignUp.SignUpScene;
 
 namespace Pico.ClusterTests.SignUp;
 
-/// <summary>An application signs customers up as docs/sign-up.md says. Their records have no Services.</summary>
+/// <summary>An application signs customers up as docs/manage-customers.md#automate-sign-up says. Their records have no Services.</summary>
 [Collection(nameof(Alone))]
 [RunsLast(2)]
 [TestMethodOrderer(typeof(TestOrder))]

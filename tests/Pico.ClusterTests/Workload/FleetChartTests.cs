@@ -3,7 +3,7 @@ using Pico.ClusterTests.Fixtures;
 
 namespace Pico.ClusterTests.Workload;
 
-/// <summary>A chart of the user's that holds PicoWorkloadClusters, with the settings for Helm 4 in docs/chart.md.</summary>
+/// <summary>A chart of the user's that holds PicoWorkloadClusters, with the settings for Helm 4 in docs/install.md#adapt-the-chart-to-your-cluster.</summary>
 [Collection(nameof(Alone))]
 public sealed class FleetChartTests(PicoRelease pico)
 {
@@ -16,7 +16,7 @@ public sealed class FleetChartTests(PicoRelease pico)
     [Fact]
     public async Task Upgrade_WithAnOfflineAndASuspendedCluster_Succeeds_AndKeepsTheSuspension()
     {
-        var manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "chart.md"), TestContext.Current.CancellationToken);
+        var manual = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "install.md"), TestContext.Current.CancellationToken);
         Assert.Contains($"`{Wait}`", manual, StringComparison.Ordinal);
         await pico.EnsureInstalledAsync();
         using var chart = new TempFolder();

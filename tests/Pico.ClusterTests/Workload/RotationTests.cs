@@ -8,7 +8,7 @@ using static Pico.ClusterTests.Workload.WorkloadScene;
 namespace Pico.ClusterTests.Workload;
 
 /// <summary>
-/// docs/rotation.md, for a workload cluster under default-deny. The page's commands reach that cluster only through its own tunnel.
+/// docs/revoke-and-rotate.md, for a workload cluster under default-deny. The page's commands reach that cluster only through its own tunnel.
 /// The tests use its API directly only to observe it, and to play the part of DNS. They share one <see cref="StoreScene"/>.
 /// </summary>
 [Collection(nameof(Alone))]

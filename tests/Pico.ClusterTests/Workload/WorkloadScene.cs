@@ -32,10 +32,10 @@ public sealed class WorkloadScene : IAsyncDisposable
     /// <summary>The name that a hardened scene <see cref="PublishNameAsync">publishes</see> for its agents.</summary>
     internal const string FirstName = "servers";
 
-    internal const string RotationPage = "docs/rotation.md";
+    internal const string RotationPage = "docs/revoke-and-rotate.md";
 
     private const string Guide = "docs/workload-clusters.md";
-    private const string ProductionPage = "docs/kubernetes.md";
+    private const string ProductionPage = "docs/production.md";
     private const string Variable = "PICO_TEST_SECOND_KUBECONFIG";
 
     private readonly TempFolder _folder = new();
@@ -81,15 +81,7 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal Terminal Terminal => _terminal!;
 
     /// <summary>The commands under a heading of the guide, or of another page, including its subsections.</summary>
-    internal static DocumentedCommand[] CommandsOf(string heading, string page = Guide)
-    {
-        var lines = File.ReadAllLines(Path.Combine(Repository.Root, page));
-        var start = Array.IndexOf(lines, heading);
-        Assert.True(start >= 0, $"{page} has no heading '{heading}'.");
-        var level = heading.Split(' ')[0];
-        var length = lines.Skip(start + 1).Select(line => line.Split(' ')[0]).TakeWhile(word => word != "##" && word != level).Count();
-        return [.. DocumentedCommand.Of(page).Where(command => command.Line > start && command.Line <= start + length)];
-    }
+    internal static DocumentedCommand[] CommandsOf(string heading, string page = Guide) => [.. DocumentedCommand.Of($"{page}#{ManualPage.AnchorOf(heading)}")];
 
     /// <summary>The addresses of a cluster's nodes.</summary>
     internal static async Task<string[]> ListNodeAddressesAsync(Kubectl kubectl) =>
@@ -253,7 +245,6 @@ public sealed class WorkloadScene : IAsyncDisposable
     {
         await Pico.Kubectl.TryAsync("create", "namespace", PicoRelease.Namespace);
         await _terminal!.SaveFilesAsync(ProductionPage);
-        await _terminal.SaveFilesAsync("docs/network-policies.md");
         // The page's commands with Helm need an installed release.
         foreach (var command in DocumentedCommand.Of(ProductionPage).TakeWhile(c => !c.Text.Contains("helm ", StringComparison.Ordinal)))
             await _terminal.RunAsync(command);

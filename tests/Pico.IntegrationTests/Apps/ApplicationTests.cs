@@ -5,7 +5,7 @@ using Pico.IntegrationTests.Page;
 
 namespace Pico.IntegrationTests.Apps;
 
-/// <summary>Applications with their own clients, at a domain and over https, with the settings of docs/expose.md#configure-applications-behind-pico.</summary>
+/// <summary>Applications with their own clients, at a domain and over https, with the settings of docs/applications.md.</summary>
 [Collection(nameof(Alone))]
 public sealed class ApplicationTests(HttpsServer pico, Browser browser) : IClassFixture<HttpsServer>
 {

@@ -4,7 +4,7 @@ using Pico.IntegrationTests.Page;
 
 namespace Pico.IntegrationTests.Apps;
 
-/// <summary>Programs that refuse names which they do not know, in a browser, with the settings of docs/expose.md#configure-applications-behind-pico.</summary>
+/// <summary>Programs that refuse names which they do not know, in a browser, with the settings of docs/applications.md.</summary>
 [Collection(nameof(Alone))]
 public sealed class DevelopmentServerTests(HttpsServer pico, Browser browser) : IClassFixture<HttpsServer>, IDisposable
 {

@@ -5,7 +5,7 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Apps;
 
-/// <summary>Django's admin site at a public URL, with the settings of docs/expose.md#host-checks-and-403-errors.</summary>
+/// <summary>Django's admin site at a public URL, with the settings of docs/applications.md#host-checks-and-403-errors.</summary>
 [Slow(OnlyWaits = true)]
 public sealed class DjangoTests(HttpsServer pico) : IClassFixture<HttpsServer>
 {

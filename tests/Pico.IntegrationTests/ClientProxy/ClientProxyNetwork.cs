@@ -138,7 +138,7 @@ internal sealed class ClientProxyNetwork : IAsyncDisposable
     private async Task OpenAsync(string[] customers)
     {
         await AddProgramAsync("pico", $"exec {string.Join(' ', PicoProgram.Pico)} \"$@\"");
-        (await RunAsync(Guide.Blocks("Create the client signing key", page: "security.md")[0])).Succeeded();
+        (await RunAsync(Guide.Blocks("Create the client signing key", page: "tokens.md")[0])).Succeeded();
         WikiTls = TestCertificate.WriteSelfSigned(Vendor.Folder, "wiki.corp");
         foreach (var name in customers)
             _secrets[name] = CustomerSecret.Create();

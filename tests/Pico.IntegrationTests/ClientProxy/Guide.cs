@@ -6,7 +6,7 @@ namespace Pico.IntegrationTests.ClientProxy;
 internal static partial class Guide
 {
     /// <summary>The blocks in <paramref name="language"/> between <paramref name="heading"/> and the next heading. There is at least one.</summary>
-    public static string[] Blocks(string heading, string language = "sh", string page = "door.md")
+    public static string[] Blocks(string heading, string language = "sh", string page = "many-customers.md")
     {
         var text = File.ReadAllText(Path.Combine(Repository.Root, "docs", page));
         var section = Assert.Single(Heading().Split(text), section => section.StartsWith(heading + "\n", StringComparison.Ordinal));

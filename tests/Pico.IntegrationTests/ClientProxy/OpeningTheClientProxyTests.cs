@@ -23,7 +23,7 @@ public sealed class OpeningTheClientProxyTests
     {
         await using var site = await Site.CreateAsync("127.0.0.1 agents.example.com pico-proxy.pico\n10.2.0.5 wiki.corp", "10.2.0.5");
         var tls = TestCertificate.WriteSelfSigned(site.Folder, "agents.example.com");
-        var invite = DocumentedCommand.Of("docs/remote-services.md").Last(command => command.Text.StartsWith("pico invite", StringComparison.Ordinal));
+        var invite = DocumentedCommand.Of("docs/connect-a-customer.md").Last(command => command.Text.StartsWith("pico invite", StringComparison.Ordinal));
         await RunAsync(site, invite.Text.Replace(" --out", $" --ca-file {tls.Certificate} --out", StringComparison.Ordinal));
         var (invited, file) = (ReadRecord(site), await File.ReadAllTextAsync(site.Folder.File("acme.yaml"), TestContext.Current.CancellationToken));
 
@@ -35,7 +35,7 @@ public sealed class OpeningTheClientProxyTests
         var lines = Guide.Blocks("Add a proxy endpoint", "yaml")[0].Split('\n', 2)[1];
         Assert.EndsWith(lines, said, StringComparison.Ordinal);
 
-        await RunAsync(site, Guide.Blocks("Create the client signing key", page: "security.md")[0]);
+        await RunAsync(site, Guide.Blocks("Create the client signing key", page: "tokens.md")[0]);
         await site.StartAsync(
             "",
             [

@@ -13,7 +13,7 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
     /// <summary>What the page shows that it prints, line by line; empty if nothing is shown.</summary>
     public IReadOnlyList<string> Shown { get; init; } = [];
 
-    /// <summary>README.md and docs/*.md.</summary>
+    /// <summary>README.md and docs/*.md. The contributors' pages are left out, since their commands build and run these tests.</summary>
     public static IEnumerable<string> Pages =>
         Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(f => Path.GetRelativePath(Repository.Root, f)).Prepend("README.md").Order(StringComparer.Ordinal);
 
@@ -33,11 +33,14 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
     /// <summary>The same command, with a change that the page's text asks of the reader.</summary>
     public DocumentedCommand Replace(string shown, string typed) => this with { Text = Text.Replace(shown, typed, StringComparison.Ordinal) };
 
-    /// <summary>The commands of a page: in blocks that are indented or fenced, the lines after <c>$</c>; in blocks without that, all lines, if the first is a command.</summary>
+    /// <summary>
+    /// The commands of a page, or of a section (see <see cref="ManualPage"/>): in blocks that are indented or fenced, the lines after <c>$</c>;
+    /// in blocks without that, all lines, if the first is a command.
+    /// </summary>
     public static List<DocumentedCommand> Of(string page)
     {
         var commands = new List<DocumentedCommand>();
-        foreach (var block in Blocks(File.ReadAllLines(Path.Combine(Repository.Root, page))))
+        foreach (var block in Blocks(ManualPage.Read(page)))
         {
             var isSession = block.Any(l => l.Text.StartsWith("$ ", StringComparison.Ordinal));
             if (!isSession && !IsCommand().IsMatch(block.First(l => !l.Text.StartsWith('#')).Text))
@@ -49,16 +52,20 @@ internal sealed partial record DocumentedCommand(string Page, int Line, string T
                     continue;
                 while (text.EndsWith('\\') && i + 1 < block.Count)
                     text = text[..^1] + block[++i].Text.TrimStart();
-                commands.Add(new DocumentedCommand(page, number, isSession ? text[2..] : text) { Shown = isSession ? ShownAfter(block, i) : [] });
+                commands.Add(new(ManualPage.FileOf(page), number, isSession ? text[2..] : text) { Shown = isSession ? ShownAfter(block, i) : [] });
             }
         }
 
         return commands;
     }
 
+    /// <summary>The commands of a page or section that are not on any of the pages or sections in <paramref name="others"/>.</summary>
+    public static IEnumerable<DocumentedCommand> Outside(string page, IEnumerable<string> others) =>
+        Of(page).ExceptBy(others.SelectMany(Of).Select(command => command.Where), command => command.Where);
+
     /// <summary>The files that a page shows: YAML and Python blocks whose first line is a comment with the file's name.</summary>
     public static IEnumerable<(string Name, string Text)> FilesOf(string page) =>
-        ShownFile().Matches(File.ReadAllText(Path.Combine(Repository.Root, page))).Select(m => (m.Groups["name"].Value, m.Groups["text"].Value));
+        ShownFile().Matches(string.Join('\n', ManualPage.Read(page))).Select(m => (m.Groups["name"].Value, m.Groups["text"].Value));
 
     private static IEnumerable<List<(int Number, string Text)>> Blocks(string[] lines)
     {

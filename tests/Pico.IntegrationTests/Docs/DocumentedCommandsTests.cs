@@ -10,33 +10,30 @@ namespace Pico.IntegrationTests.Docs;
 /// </summary>
 public sealed class DocumentedCommandsTests
 {
-    /// <summary>The pages that begin with nothing, and show whole what their commands print.</summary>
-    private static readonly string[] WalkThroughs = ["docs/operations.md", "docs/first-customer.md"];
+    private const string TutorialPage = "docs/without-kubernetes.md";
 
-    /// <summary>Pages whose commands need what one machine has not.</summary>
+    /// <summary>The sections of that page. Each begins with nothing, and shows whole what its commands print.</summary>
+    private static readonly string[] Tutorials = [$"{TutorialPage}#set-up-a-cluster", $"{TutorialPage}#connect-a-first-customer"];
+
+    /// <summary>Pages and sections whose commands need what one machine has not.</summary>
     private static readonly Dictionary<string, string> NotHere = new()
     {
-        ["docs/kubernetes.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
-        ["docs/getting-started.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
+        ["README.md#quick-start"] = "needs a cluster: QuickStartTests of Pico.ClusterTests",
+        ["docs/production.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/picoendpoint.md"] = "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests",
         ["docs/teams.md"] = "needs a cluster: TeamsGuideTests of Pico.ClusterTests",
-        ["docs/remote-services.md"] = "needs a cluster: RemoteServiceTests of Pico.ClusterTests",
-        ["docs/backup.md"] = "needs a cluster: RestoreTests of Pico.ClusterTests",
-        ["docs/sign-up.md"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
-        ["docs/public-url.md"] = "needs a cluster: PublicUrlTests of Pico.ClusterTests",
+        ["docs/connect-a-customer.md"] = "needs a cluster: QuickStartTests and RemoteServiceTests of Pico.ClusterTests",
+        ["docs/manage-customers.md#automate-sign-up"] = "needs a cluster: SignUpTests of Pico.ClusterTests",
+        ["docs/publish.md"] = "needs a cluster: IngressGuideTests and PublicUrlTests of Pico.ClusterTests",
         ["docs/workload-clusters.md"] = "needs two clusters: WorkloadClusterTests of Pico.ClusterTests",
         ["docs/reach-clusters.md"] = "needs two clusters: ReachTests of Pico.ClusterTests",
-        ["docs/rotation.md"] = "needs two clusters: RotationTests of Pico.ClusterTests",
+        ["docs/revoke-and-rotate.md"] = "needs two clusters: RotationTests of Pico.ClusterTests",
         ["docs/sidecars.md"] = "needs a cluster: RestartCommandTests of Pico.ClusterTests",
-        ["docs/upgrade.md"] = "needs a cluster: GuideValuesTests of Pico.ClusterTests",
-        ["docs/ingress.md"] = "needs a cluster: IngressGuideTests of Pico.ClusterTests",
-        ["docs/door.md"] = "needs a customer's network: ClientProxyGuideTests",
-        ["docs/workers.md"] = "needs a database with TLS: WorkersGuideTests",
-        ["docs/install.md"] = "needs the files of a release",
-        ["docs/customers.md"] = "installs a service: ServiceTests run its commands in a root of their own",
+        ["docs/upgrade.md"] = "needs a cluster: GuideValuesTests and RestoreTests of Pico.ClusterTests",
+        ["docs/many-customers.md"] = "needs a customer's network: ClientProxyGuideTests and WorkersGuideTests",
+        ["docs/install.md"] = "needs a cluster, or the files of a release",
+        ["docs/customer-guide.md"] = "installs a service: ServiceTests run its commands in a root of their own",
         ["docs/aspnetcore.md"] = "needs the files of a release: LibraryTests",
-        ["docs/development.md"] = "builds, and runs these tests",
-        ["docs/testing.md"] = "builds, and runs these tests",
         ["docs/benchmarks.md"] = "builds and measures for minutes: the benchmarks",
         ["docs/configuration.md"] = "is made of the options' definitions; the help of each verb is tested",
     };
@@ -46,11 +43,8 @@ public sealed class DocumentedCommandsTests
     [
         ("^(kubectl|helm) ", "needs a cluster: DocumentedCommandsTests of Pico.ClusterTests"),
         ("^pico-agent agent --server wss://agents.example.com ", "needs a published port: RemoteServiceTests of Pico.ClusterTests"),
-        ("artifacts/acme.yaml|^curl --retry .*x-pico-endpoint: orders", "needs the samples: QuickStartTests of Pico.ClusterTests"),
         ("^make ", "builds; .ci/run does all of them, and DemoTests what `make run` shows"),
-        ("^(export .*artifacts/kit|kind )", "needs what `make kit` builds: CloneTests"),
         ("^psql ", "needs a database: PostgresTests go through `pico forward` to one"),
-        ("^open ", "needs a desktop: StatusPageTests open it in Chromium"),
     ];
 
     /// <summary>Commands that show what a failure looks like.</summary>
@@ -59,25 +53,27 @@ public sealed class DocumentedCommandsTests
     /// <summary>What a page takes for granted. nginx answers on port 4000 in any case.</summary>
     private static readonly Dictionary<string, string[]> Before = new()
     {
-        ["docs/observability.md"] =
+        ["docs/monitoring.md"] =
         [
-            "pico server",
+            "pico server --node-id pico-1",
             "pico agent --name edge-berlin --endpoints printers/localhost:1,my-endpoint/localhost:4000",
         ],
-        ["docs/expose.md"] = ["pico server"],
-        ["docs/admin-api.md"] = ["pico server --node-id pico-1"],
+        ["docs/standalone-agent.md"] = ["pico server"],
         ["docs/runbook.md"] = ["pico server", "pico agent --endpoints my-endpoint/localhost:4000"],
     };
 
     [Fact]
     public async Task EveryCommand_OfEveryPage_WorksAsItIsWritten()
     {
-        var pages = DocumentedCommand.Pages.Where(p => !NotHere.ContainsKey(p)).Select(p => (Page: p, Commands: Runnable(p))).Where(p => p.Commands.Count > 0).ToArray();
+        var pages = DocumentedCommand.Pages.Except([TutorialPage]).Concat(Tutorials)
+            .Select(p => (Page: p, Commands: Runnable(p))).Where(p => p.Commands.Count > 0).ToArray();
 
         var results = await Task.WhenAll(pages.Select(p => RunAsync(p.Page, p.Commands)));
 
-        string[] expected = ["README.md", "docs/clustering.md", "docs/observability.md", "docs/security.md", "docs/expose.md", "docs/records.md"];
-        Assert.Superset(expected.Concat(WalkThroughs).ToHashSet(), pages.Select(p => p.Page).ToHashSet());
+        string[] expected =
+            ["README.md", "docs/availability.md", "docs/monitoring.md", "docs/tokens.md", "docs/standalone-agent.md", "docs/manage-customers.md"];
+        Assert.Superset(expected.Concat(Tutorials).ToHashSet(), pages.Select(p => p.Page).ToHashSet());
+        Assert.Empty(DocumentedCommand.Outside(TutorialPage, Tutorials));
         Assert.All(results, r => Assert.True(r.ExitCode == 0, $"{r.Error}\nIt ran until there:\n{r.Text}\nA command that cannot run on one machine belongs in DocumentedCommandsTests, with the reason."));
     }
 
@@ -90,7 +86,7 @@ public sealed class DocumentedCommandsTests
     }
 
     private static List<DocumentedCommand> Runnable(string page) =>
-        [.. DocumentedCommand.Of(page).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)))];
+        [.. DocumentedCommand.Outside(page, NotHere.Keys).Where(c => !Left.Any(l => Regex.IsMatch(c.Text, l.Pattern)))];
 
     private static async Task<CommandResult> RunAsync(string page, IEnumerable<DocumentedCommand> commands)
     {
@@ -136,7 +132,7 @@ public sealed class DocumentedCommandsTests
             if (Fails.Any(f => Regex.IsMatch(command.Text, f)))
                 kind = "fails";
             script.Append($"step {command.Where} {kind} {Quote(command.Text)}\n");
-            if (WalkThroughs.Contains(command.Page) && command.Shown.Count > 0)
+            if (command.Page == TutorialPage && command.Shown.Count > 0)
                 script.Append($"printed {Quote(string.Join('\n', command.Shown))}\n");
         }
 

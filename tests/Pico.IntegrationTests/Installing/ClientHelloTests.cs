@@ -41,7 +41,7 @@ public sealed class ClientHelloTests : IDisposable
     [Fact(Timeout = 120_000)]
     public async Task Agent_WithTheFileOfTheManual_OffersOnlyItsGroups()
     {
-        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "agent-network.md"), Stop);
+        var page = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "customer-guide.md"), Stop);
 
         var hello = await ReadFirstHelloAsync(page.Split("```ini\n")[1].Split("```")[0]);
 

@@ -10,7 +10,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
     private const int Clients = 200;
     private const long Gibibyte = 1L << 30;
 
-    // docs/protocol.md: what a tunnel may hold is its receive budget (64 MiB) and a least window (16 KiB) for each stream.
+    // docs/contributing/protocol.md: what a tunnel may hold is its receive budget (64 MiB) and a least window (16 KiB) for each stream.
     private const long BoundMiB = 64 + (Clients * 16 / 1024);
 
     // Buffers of 200 connections on both sides of each process, and what the garbage collector has not yet given back.

@@ -9,7 +9,7 @@ using Pico.IntegrationTests.MixedVersions;
 namespace Pico.IntegrationTests.Systemd;
 
 /// <summary>
-/// The commands of docs/customers.md, with the release's archive on a bare Debian. It downloads and boots a system,
+/// The commands of docs/customer-guide.md, with the release's archive on a bare Debian. It downloads and boots a system,
 /// so <c>make test</c> leaves it out: <c>--filter-trait Runs=BeforeRelease</c>.
 /// </summary>
 [Trait("Runs", "BeforeRelease")]

@@ -6,7 +6,9 @@ using Pico.IntegrationTests.Fixtures;
 
 namespace Pico.IntegrationTests.Traffic;
 
-/// <summary>Runs the recipe of docs/tcp-balancer.md#authentication-at-a-gateway. nginx leaves <c>hooks</c> open, and its clients must not reach <c>app</c>.</summary>
+/// <summary>
+/// Runs the recipe of docs/production.md#authentication-at-a-gateway. nginx leaves <c>hooks</c> open, and its clients must not reach <c>app</c>.
+/// </summary>
 public sealed class GatewayRulesTests
 {
     private const string Host = "Host: hooks.example.com\r\n";
@@ -26,7 +28,7 @@ public sealed class GatewayRulesTests
             "--proxy.trusted-proxies", "127.0.0.1", "--proxy.base-domain", "example.com,other.test",
         ];
         await using var pico = await Deployment.StartAsync($"hooks/{hooks.Port},app/{app.Port}", options);
-        var recipe = Guide.Blocks("Authentication at a gateway", "nginx", "tcp-balancer.md")[0]
+        var recipe = Guide.Blocks("Authentication at a gateway", "nginx", "production.md")[0]
             .Replace("10.0.0.1:8000", pico.Proxy.Authority, StringComparison.Ordinal);
         await using var nginx = await NginxService.StartAsync($"server_name hooks.example.com; {recipe}");
         var gateway = new Uri($"http://127.0.0.1:{nginx.Port}");

@@ -24,7 +24,7 @@ internal sealed class WorkersNetwork(Site site) : IAsyncDisposable
     public TempFolder Folder => site.Folder;
 
     /// <summary>The blocks under a heading of the page.</summary>
-    public static string[] Blocks(string heading, string language = "sh") => Guide.Blocks(heading, language, "workers.md");
+    public static string[] Blocks(string heading, string language = "sh") => Guide.Blocks(heading, language);
 
     /// <summary>Starts all but the sidecar.</summary>
     public async Task StartAsync()

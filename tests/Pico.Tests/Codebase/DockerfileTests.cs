@@ -2,7 +2,7 @@ using System.Xml.Linq;
 
 namespace Pico.Tests.Codebase;
 
-/// <summary>CI does not build the Dockerfiles. These tests hold what they copy in step with the projects.</summary>
+/// <summary>The tests do not build the Dockerfiles. These hold what they copy in step with the projects.</summary>
 public sealed class DockerfileTests
 {
     [Theory]

@@ -63,11 +63,12 @@ public sealed partial class DocsTests
     [Fact]
     public void Readme_LeadsToTheIndex_AndThatToEveryPage()
     {
-        var index = File.ReadAllText(Path.Combine(Repository.Root, "docs", "README.md"));
-        var pages = Directory.EnumerateFiles(Path.Combine(Repository.Root, "docs"), "*.md").Select(Path.GetFileName).Except(["README.md"]);
+        var docs = Path.Combine(Repository.Root, "docs");
+        var index = File.ReadAllText(Path.Combine(docs, "README.md"));
+        var pages = Directory.EnumerateFiles(docs, "*.md", SearchOption.AllDirectories).Select(page => Path.GetRelativePath(docs, page)).Except(["README.md"]);
 
         Assert.Contains("(docs/README.md)", File.ReadAllText(Path.Combine(Repository.Root, "README.md")), StringComparison.Ordinal);
-        Assert.All(pages, page => Assert.Matches($@"(?m)^(\*|\d\.) \[[^\]]+\]\({Regex.Escape(page!)}\)", index));
+        Assert.All(pages, page => Assert.Matches($@"(?m)^(\*|\d\.) \[[^\]]+\]\({Regex.Escape(page)}\)", index));
     }
 
     [Fact]
@@ -91,7 +92,7 @@ public sealed partial class DocsTests
         Assert.All(addresses, AssertIsInTheManual);
     }
 
-    /// <summary>The list has the addresses in the programs, chart and manifests of 0.15.0, and its status page's links for error codes.</summary>
+    /// <summary>Installed alerts and status pages link to these sections of the runbook. The list has those of 0.15.0.</summary>
     [Fact]
     public void Address_ThatAReleasePrints_IsStillInTheManual() =>
         Assert.All(File.ReadAllLines(Path.Combine(Repository.Root, "tests/Pico.Tests/Compatibility/released-links.txt")), AssertIsInTheManual);
@@ -133,7 +134,7 @@ public sealed partial class DocsTests
 
     private static string WithoutCode(string text) => Code().Replace(WithoutBlocks(text), "");
 
-    [GeneratedRegex(@"docs/(?<address>[a-z-]+\.md(#[\w-]+)?)|(?<address>[a-z-]+\.md#[\w-]+)")]
+    [GeneratedRegex(@"docs/(?<address>[a-z/-]+\.md(#[\w-]+)?)|(?<address>[a-z-]+\.md#[\w-]+)")]
     private static partial Regex Address();
 
     [GeneratedRegex(@"`(?<path>[\w./-]+\.cs)`")]

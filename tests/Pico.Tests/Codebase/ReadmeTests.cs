@@ -21,13 +21,11 @@ public sealed partial class ReadmeTests
         });
     }
 
-    [Theory]
-    [InlineData("README.md")]
-    [InlineData("docs/getting-started.md")]
-    public void QuickStart_ItsManifests_AreExcerptsOfTheSamples(string page)
+    [Fact]
+    public void QuickStart_ItsManifests_AreExcerptsOfTheSample()
     {
-        var samples = Unindent(Read("manifests/examples/quickstart/shop.yaml") + Read("manifests/examples/quickstart/customer.yaml"));
-        var excerpts = Read(page).Split("```yaml\n").Skip(1).Select(rest => Unindent(rest.Split("```")[0])).ToArray();
+        var samples = Unindent(Read("manifests/examples/quickstart/shop.yaml"));
+        var excerpts = Read("README.md").Split("```yaml\n").Skip(1).Select(rest => Unindent(rest.Split("```")[0])).ToArray();
 
         Assert.NotEmpty(excerpts);
         Assert.All(excerpts, excerpt => Assert.Contains(excerpt, samples, StringComparison.Ordinal));
@@ -35,8 +33,10 @@ public sealed partial class ReadmeTests
 
     [Theory]
     [InlineData("README.md")]
-    [InlineData("docs/getting-started.md")]
-    public void QuickStart_ItsCommands_NameThisVersion(string page)
+    [InlineData("docs/install.md")]
+    [InlineData("docs/connect-a-customer.md")]
+    [InlineData("manifests/README.md")]
+    public void Page_ItsCommands_NameThisVersion(string page)
     {
         var version = Assert.Single(NamedVersion().Matches(Read(page)).Select(match => match.Value).Distinct());
 

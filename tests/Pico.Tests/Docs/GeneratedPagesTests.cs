@@ -6,8 +6,10 @@ namespace Pico.Tests.Docs;
 public sealed class GeneratedPagesTests
 {
     [Fact]
-    public async Task Configuration_IsWhatTheOptionsAndTheResourcesGive() =>
-        Check("docs/configuration.md", ResourceFields.AddTo(await PrintAsync("reference")));
+    public async Task Configuration_IsWhatTheOptionsGive() => Check("docs/configuration.md", await PrintAsync("reference"));
+
+    [Fact]
+    public void Resources_AreWhatTheirDefinitionsGive() => Check("docs/resources.md", ResourceFields.Write());
 
     [Fact]
     public async Task Metrics_IsWhatTheInstrumentsGive() => Check("docs/metrics.md", await PrintAsync("metrics-reference"));

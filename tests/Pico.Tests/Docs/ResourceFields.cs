@@ -5,21 +5,21 @@ using Pico.Configuration.Reference;
 
 namespace Pico.Tests.Docs;
 
-/// <summary>Writes the fields of both resources into the reference, from their rendered definitions.</summary>
+/// <summary>Writes the reference of the resources' fields, from their rendered definitions.</summary>
 internal static class ResourceFields
 {
     private static readonly string[] Parts = ["spec", "status"];
 
-    /// <summary>The page of the commands, with a section for each resource at its end, and links to these before its first section.</summary>
-    public static string AddTo(string commands)
+    /// <summary>The page, with a section for each resource.</summary>
+    public static string Write()
     {
         var resources = YamlDocuments.Read(File.ReadAllText(Path.Combine(Repository.Root, "manifests", "crd.yaml")))
             .Select(document => JsonObject.Create(document.Value)!["spec"]!)
             .Select(definition => (Kind: $"{definition["names"]!["kind"]}", Definition: definition))
             .ToArray();
         var links = string.Join(", ", resources.Select(resource => $"[{resource.Kind}](#{resource.Kind.ToLowerInvariant()})"));
-        var firstSection = commands.IndexOf("\n## ", StringComparison.Ordinal);
-        var page = new StringBuilder(commands).Insert(firstSection, $"\nFields of the Kubernetes resources: {links}.\n");
+        var page = new StringBuilder("# Resources\n\n<!-- Generated from the CRDs by `make docs`; do not edit. -->\n\n");
+        page.Append($"This page lists the fields of Pico's custom resources: {links}.\n");
         foreach (var (kind, definition) in resources)
         {
             var version = definition["versions"]!.AsArray().Single()!;

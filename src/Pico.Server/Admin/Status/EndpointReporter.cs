@@ -110,7 +110,7 @@ internal sealed class EndpointReporter(NodeIdentity node, NodeLifecycle lifecycl
     private DateTimeOffset? SilentSince(Upstream upstream) => upstream switch
     {
         LocalUpstream local => local.Record?.LongSilence.Since,
-        RemoteUpstream { Peer.Link.Current: { IsSilent: true } link } => time.GetUtcNow() - link.Silence,
+        RemoteUpstream remote => time.GetUtcNow() - remote.Peer.Silence,
         _ => null,
     };
 

@@ -23,7 +23,7 @@ internal enum OwnerKind
     Namespace,
 }
 
-/// <summary>Ranks the claims on one endpoint ID, as in the table "Endpoint ID ownership" of docs/security.md.</summary>
+/// <summary>Ranks the claims on one endpoint ID. docs/security.md#endpoint-id-ownership shows the cases that users meet.</summary>
 internal static class OwnershipRule
 {
     /// <summary>Returns the kind of the claim that wins.</summary>

@@ -27,11 +27,11 @@ internal static class ProblemRemedies
             "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "
             + "or has the wrong signing key, issuer or audience. "
             + "ServiceAccount tokens work only with forwarders and the SOCKS5 and HTTP proxy, and need the audience in `proxy.client-audience`.",
-            "Read `detail` in the response, or run [`pico token inspect`](security.md#jwt-authentication). "
-            + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](public-url.md#3-publish-the-proxy-port)."),
+            "Read `detail` in the response, or run [`pico token inspect`](tokens.md#jwt-authentication). "
+            + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](publish.md#2-publish-the-proxy-port)."),
         ProxyError.TokenExpired => (
             "The token's `exp` claim is in the past, or a clock is wrong.",
-            "[Replace the token](security.md#rotate-a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
+            "[Replace the token](tokens.md#rotate-a-token). To check for clock skew, compare `date -u` on the issuer and the server."),
         ProxyError.EndpointNotPermitted => (
             "The token's `pico.endpoints` claim does not include this ID, or no PicoEndpoint, PicoCustomer or PicoWorkloadCluster lists the pod's "
             + "ServiceAccount for it. "
@@ -62,11 +62,11 @@ internal static class ProblemRemedies
         ProxyError.NoAvailableUpstreams => (
             "The ID is misspelled, the health check fails, the pod is not ready, or the agent cannot [connect](#an-agent-is-not-connected) or "
             + "[register](#an-agent-cannot-register-an-endpoint). "
-            + "A [private endpoint](records.md#private-endpoints) also returns this error on the proxy port. "
+            + "A [private endpoint](manage-customers.md#private-endpoints) also returns this error on the proxy port. "
             + "A ServiceAccount reaches only the agents of the customer or workload cluster that lists it.",
             "Run `pico status endpoint ID` to see when and why the endpoint went offline. "
             + "Add `--node` to query each server, and see [PicoClusterSplit](#picoclustersplit) if they disagree. "
-            + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](records.md#grant-access-to-pods), or a token that lists "
+            + "To reach a private endpoint, use its Service, a ServiceAccount in [`clients`](manage-customers.md#grant-access-to-pods), or a token that lists "
             + "its exact ID. Setting `public: true` exposes the endpoint to all proxy port clients."),
         ProxyError.UpstreamUnreachable => (
             "The agent cannot connect to the service, often because of a [wrong port](teams.md#find-out-why-an-endpoint-is-offline) "
@@ -89,7 +89,7 @@ internal static class ProblemRemedies
             "Correct the endpoint's address. If the service is a proxy, it must not forward to its own public hostname."),
         ProxyError.RateLimited => (
             "The request exceeds a [per-client or rate limit](sizing.md#limits), `pico.rateLimit` in the agents' tokens, or a [limit in the job's "
-            + "token](door.md#set-rate-and-connection-limits).",
+            + "token](many-customers.md#set-rate-and-connection-limits).",
             "Honor `Retry-After`, or raise the limit. If the `limitReached` event shows your load balancer, set `proxy.trusted-proxies`."),
         ProxyError.Overloaded => (
             "The server has reached a [limit](sizing.md#limits), is [out of resources](sizing.md#when-resources-run-out) or is draining, or the agent "

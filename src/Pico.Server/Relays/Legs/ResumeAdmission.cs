@@ -18,7 +18,8 @@ using Pico.Tunnel.Sessions;
 namespace Pico.Server.Relays.Legs;
 
 /// <summary>
-/// Admits a session's next leg at its client's node (docs/protocol.md, section 8). A first leg is admitted like any connection. A resume takes these steps:
+/// Admits a session's next leg at its client's node (docs/contributing/protocol.md, section 8). A first leg is admitted like any connection. A resume takes
+/// these steps:
 /// <code>
 ///   OPEN ─1▶ check the tokens ─2▶ ask the session's agent ─3▶ count against limits, without refusing ─▶ the relay checks access, as for any open stream
 /// </code>

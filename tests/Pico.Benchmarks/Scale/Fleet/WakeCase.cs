@@ -2,7 +2,9 @@ using Pico.Benchmarks.Scale.Reports;
 
 namespace Pico.Benchmarks.Scale.Fleet;
 
-/// <summary>Idle sessions send at once, and nobody reads: first the large pool, then all others too. The bounds are those of docs/operations.md.</summary>
+/// <summary>
+/// Idle sessions send at once, and nobody reads: first the large pool, then all others too. The bounds are those of docs/without-kubernetes.md.
+/// </summary>
 internal static class WakeCase
 {
     private const int KiB = 1024;

@@ -110,7 +110,7 @@ public sealed class OrdinaryYamlTests : IDisposable
     [InlineData("pico token mint --help", "--force ", "<bool>")]
     [InlineData("pico status check --help", "status check [<id>]", "<what>")]
     [InlineData("pico status --help", "<what>", "<bool>")]
-    [InlineData("pico check --help", "docs/operations.md", "kubernetes.md")]
+    [InlineData("pico check --help", "docs/without-kubernetes.md", "production.md")]
     public async Task Help_ShowsWhatToType(string line, string part, string absent) =>
         Assert.DoesNotContain(absent, await _folder.ExpectAsync(line, 0, part), StringComparison.Ordinal);
 

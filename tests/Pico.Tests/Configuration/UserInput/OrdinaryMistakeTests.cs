@@ -207,7 +207,9 @@ public sealed class OrdinaryMistakeTests : IDisposable
     [Fact]
     public void WorkersPage_NamesTheSidecarsPort_AndTheAnnotationThatMovesIt()
     {
-        Assert.Matches($"{new AgentTemplate().Port}.*{AgentPort.Annotation}", File.ReadAllText(Path.Combine(Repository.Root, "docs", "workers.md")));
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "many-customers.md"));
+
+        Assert.Matches($"{new AgentTemplate().Port}.*{AgentPort.Annotation}", page);
         Assert.Contains("127.0.0.1:9004", $"{Inject($"pico.dev/forward: '15432=*', {AgentPort.Annotation}: '9004'").Patch}", StringComparison.Ordinal);
     }
 

@@ -19,7 +19,7 @@ public sealed class SettingTableTests
 
         Assert.All(PolicyFields.Names, field => Assert.Equal(JsonValueKind.Object, spec.GetProperty(field).ValueKind));
         Assert.Equal(PolicyFields.Names, copied.Split(' ').Select(field => field.Trim('"')));
-        Assert.All(PolicyFields.Names, field => Assert.Contains($"| `{field}` |", Read("docs/configuration.md"), StringComparison.Ordinal));
+        Assert.All(PolicyFields.Names, field => Assert.Contains($"| `{field}` |", Read("docs/resources.md"), StringComparison.Ordinal));
         Assert.All(EndpointPolicy.Names, name => Assert.Matches($@"(?m)^\| [^|]*`{name}`", Read("docs/endpoints.md")));
     }
 

@@ -3,7 +3,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Tunnel.Protocol;
 
-/// <summary>The bytes in docs/protocol.md are those that the code writes.</summary>
+/// <summary>The bytes in docs/contributing/protocol.md are those that the code writes.</summary>
 public sealed class ProtocolExampleTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class ProtocolExampleTests
         var register = MessageCodec.WriteRegister(payload, new Registration { Id = 1, EndpointId = "web", Protocol = EndpointProtocol.Http });
         expected = [.. expected, .. Frame(FrameType.Register, 1, payload[..register])];
 
-        var document = File.ReadAllText(Path.Combine(Repository.Root, "docs", "protocol.md"));
+        var document = File.ReadAllText(Path.Combine(Repository.Root, "docs", "contributing", "protocol.md"));
         var written = document[document.IndexOf("## 9. An example", StringComparison.Ordinal)..]
             .Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
