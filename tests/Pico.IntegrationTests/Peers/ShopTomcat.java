@@ -1,5 +1,5 @@
 // Usage: ShopTomcat.java PORT FOLDER
-// The methods of shop_node.js, on Tomcat with its default limits of HTTP/2's overhead.
+// The methods of shop_node.js, and a silent event stream, on Tomcat with its default limits of HTTP/2's overhead.
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -45,6 +45,10 @@ public class ShopTomcat extends HttpServlet {
                     body.flush();
                     LockSupport.parkNanos(Duration.ofMillis(2500).toNanos());
                 }
+            }
+            case "/events" -> {
+                body.flush();
+                LockSupport.parkNanos(Duration.ofMinutes(10).toNanos());
             }
             default -> send(body, (orders.incrementAndGet() + " " + String.join("|", Collections.list(request.getHeaders("role")))).getBytes());
         }

@@ -63,6 +63,20 @@ public sealed class SharedConnectionTests : IAsyncDisposable
         await OrderAsync();
     }
 
+    /// <summary>Tomcat runs 20 requests of a connection at once. These hold their threads until the test ends.</summary>
+    [Theory(Timeout = 300_000)]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task EventStreams_MoreThanTomcatRunsOnOneConnection_AllBegin_AndAPostIsAnsweredBesideThem(bool isRelayed)
+    {
+        await StartAsync("Tomcat", isRelayed);
+
+        var streams = await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => CallAsync("events", "text/plain")));
+        await OrderAsync();
+
+        Array.ForEach(streams, stream => stream.Dispose());
+    }
+
     public async ValueTask DisposeAsync()
     {
         _clients.ForEach(client => client.Dispose());
@@ -112,14 +126,14 @@ public sealed class SharedConnectionTests : IAsyncDisposable
     }
 
     /// <summary>Begins a call from a client with a connection of its own.</summary>
-    private async Task<HttpResponseMessage> CallAsync(string method)
+    private async Task<HttpResponseMessage> CallAsync(string method, string type = "application/grpc")
     {
         var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         _clients.Add(client);
         using var request = new HttpRequestMessage(HttpMethod.Post, $"{_proxy}shop/{method}")
         {
             Headers = { { "x-pico-endpoint", "shop" }, { "te", "trailers" } },
-            Content = new ByteArrayContent(new byte[Prefix]) { Headers = { ContentType = new("application/grpc") } },
+            Content = new ByteArrayContent(new byte[Prefix]) { Headers = { ContentType = new(type) } },
             Version = HttpVersion.Version20,
             VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };

@@ -4,10 +4,11 @@ namespace Pico.Server.Proxy.General.H2c;
 /// Decides which of an upstream's HTTP/2 connections a new call takes. It has no clock and no lock.
 /// A service has one window, and one limit of abandoned calls, for all calls of a connection. A connection is clogged while some calls use these up.
 /// Node.js also has one limit of unsent responses, beyond which it rejects new calls. So they avoid a connection with a backlog.
+/// Tomcat runs only some of a connection's requests at once, and lets the others wait. So they also avoid a crowded connection.
 /// </summary>
 internal static class ClogRules
 {
-    /// <summary>How many connections an upstream offers to new calls, apart from those with a backlog.</summary>
+    /// <summary>How many connections an upstream offers to new calls, apart from those that are crowded or have a backlog.</summary>
     public const int MaxConnections = 7;
 
     /// <summary>How many it offers in all. Each slow reader can leave a connection with a backlog, until that is renewed.</summary>
@@ -15,6 +16,12 @@ internal static class ClogRules
 
     /// <summary>What a backlog adds to a load. It is more than all else can.</summary>
     public const int Backlog = 1 << 30;
+
+    /// <summary>So many running requests crowd a connection. Tomcat runs 20, and several threads may choose the same connection at once.</summary>
+    public const int MaxRequests = 16;
+
+    /// <summary>What every <see cref="MaxRequests"/> add to a load. It is more than clogging does.</summary>
+    public const int Crowded = 1 << 20;
 
     /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
     public const int Clogged = 50;
@@ -42,6 +49,9 @@ internal static class ClogRules
     public static int Load(int stalledBodies, int cancelledCalls, int endedStreams) =>
         (stalledBodies * Clogged) + cancelledCalls + (endedStreams * Clogged / MaxEndedStreams);
 
+    /// <summary>What the running <paramref name="requests"/> of a connection add to its load.</summary>
+    public static int Crowding(int requests) => Math.Min(requests / MaxRequests, Backlog / Crowded / 2) * Crowded;
+
     /// <summary>Returns the index of the first connection that is not clogged, or else of the least clogged.</summary>
     public static int Choose(ReadOnlySpan<int> loads)
     {
@@ -53,7 +63,7 @@ internal static class ClogRules
                 return next;
             if (loads[next] < loads[best])
                 best = next;
-            if (loads[next] < Backlog)
+            if (loads[next] < Crowded)
                 offered++;
         }
 

@@ -36,6 +36,23 @@ public sealed class ClogRulesTests
     }
 
     [Theory]
+    [InlineData(1, 1)]
+    [InlineData(16, 1)]
+    [InlineData(17, 2)]
+    [InlineData(200, 13)]
+    [InlineData(10_000, ClogRules.MaxLanes)]
+    public void Requests_ThatRunAtOnce_FillOneConnectionAfterTheOther_AndThenAllEvenly(int count, int connections)
+    {
+        var requests = new int[ClogRules.MaxLanes];
+
+        for (var request = 0; request < count; request++)
+            requests[ClogRules.Choose(Array.ConvertAll(requests, ClogRules.Crowding))]++;
+
+        Assert.Equal(connections, requests.Count(running => running > 0));
+        Assert.InRange(requests.Max(), 1, (count / ClogRules.MaxLanes) + ClogRules.MaxRequests);
+    }
+
+    [Theory]
     [InlineData(0, 250)]
     [InlineData(80, 570)]
     [InlineData(5000, 1250)]

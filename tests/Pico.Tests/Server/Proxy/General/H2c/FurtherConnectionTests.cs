@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Http.Headers;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Pico.Server.Proxy.General.H2c;
@@ -11,7 +12,7 @@ using Pico.Tunnel.Protocol;
 
 namespace Pico.Tests.Server.Proxy.General.H2c;
 
-/// <summary>Calls beside a clogged HTTP/2 connection. The service answers with the number of the connection, and with the request's body.</summary>
+/// <summary>RPCs beside a clogged HTTP/2 connection. The service answers with the number of the connection, and with the request's body.</summary>
 public sealed class FurtherConnectionTests : IAsyncLifetime
 {
     private static readonly TimerOwner WaitOfCall = new(typeof(FurtherConnections), nameof(FurtherConnections.TakeAsync));
@@ -74,7 +75,7 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         {
             List<HttpResponseMessage> responses = [];
             while (responses.Count < batch.Length)
-                responses.Add(await _client.GetAsync("/stream", HttpCompletionOption.ResponseHeadersRead, Cancel));
+                responses.Add(await _client.SendAsync(Rpc("/stream"), HttpCompletionOption.ResponseHeadersRead, Cancel));
             responses.ForEach(response => response.Dispose());
             await Eventually.TrueAsync(() => _upstream.Outstanding == 0);
         }
@@ -223,6 +224,13 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         Assert.False(_streams.First().IsInputClosed);
     }
 
+    private static HttpRequestMessage Rpc(string path, string body = "") => new(HttpMethod.Post, path)
+    {
+        Content = new StringContent(body, new MediaTypeHeaderValue("application/connect+json")),
+        Version = HttpVersion.Version20,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+    };
+
     private static async Task FailAsync(TunnelStream stream, string how)
     {
         if (how is "agent is full" or "service refuses")
@@ -271,7 +279,7 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
 
     private async Task<string> CallAsync(string body = "call")
     {
-        using var response = await _client.PostAsync("/", new StringContent(body), Cancel);
+        using var response = await _client.SendAsync(Rpc("/", body), Cancel);
         return await response.Content.ReadAsStringAsync(Cancel);
     }
 
@@ -282,7 +290,7 @@ public sealed class FurtherConnectionTests : IAsyncLifetime
         List<Task> calls = [];
         while (calls.Count < count)
         {
-            calls.Add(_client.GetAsync("/hang", leave.Token));
+            calls.Add(_client.SendAsync(Rpc("/hang"), leave.Token));
             await _hanging.WaitAsync(Cancel); // in a burst, .NET's client can open a spare connection
         }
 

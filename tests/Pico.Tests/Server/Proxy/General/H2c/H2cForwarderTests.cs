@@ -126,8 +126,10 @@ public sealed class H2cForwarderTests
         Assert.Equal("trailers", Assert.Single(response.TrailingHeaders.GetValues("grpc-message")));
     }
 
-    [Fact]
-    public async Task Calls_100AtOnce_ShareTheConnection()
+    [Theory]
+    [InlineData("application/grpc", 1)]
+    [InlineData("application/json", 7)]
+    public async Task Calls_100AtOnce_ShareOneConnection_OnlyIfTheyAreRpcs(string type, int connections)
     {
         var waiting = 0;
         var all = new TaskCompletionSource();
@@ -147,10 +149,16 @@ public sealed class H2cForwarderTests
         });
         using var client = server.CreateClient("rpc", HttpVersion.Version20);
 
-        var answers = await Task.WhenAll(Enumerable.Range(0, 100).Select(i => client.GetStringAsync($"/{i}", Cancel)));
+        var answers = await Task.WhenAll(Enumerable.Range(0, 100).Select(CallAsync));
 
         Assert.All(answers, answer => Assert.Equal("ok", answer));
-        Assert.InRange(streams, 1, 2);
+        Assert.InRange(streams, connections, 2 * connections); // in a burst, .NET's client can open a spare one
+
+        async Task<string> CallAsync(int number)
+        {
+            using var response = await client.PostAsync($"/{number}", new ByteArrayContent([]) { Headers = { ContentType = new(type) } }, Cancel);
+            return await response.Content.ReadAsStringAsync(Cancel);
+        }
     }
 
     [Fact]
