@@ -70,11 +70,45 @@ public sealed class SharedConnectionTests : IAsyncDisposable
     public async Task EventStreams_MoreThanTomcatRunsOnOneConnection_AllBegin_AndAPostIsAnsweredBesideThem(bool isRelayed)
     {
         await StartAsync("Tomcat", isRelayed);
+        var gateway = AddClient();
 
-        var streams = await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => CallAsync("events", "text/plain")));
+        var streams = await Task.WhenAll(Enumerable.Range(0, 60).Select(_ => CallAsync("events", "text/plain", gateway)));
         await OrderAsync();
 
         Array.ForEach(streams, stream => stream.Dispose());
+    }
+
+    /// <summary>Tomcat closes a connection on which a few requests are cancelled.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task Clients_ThatLeaveTomcat_CutNoOtherClient()
+    {
+        await StartAsync("Tomcat", isRelayed: false);
+        using var ticks = await CallAsync("ticks", "text/plain");
+
+        var leaving = await Task.WhenAll(Enumerable.Range(0, 14).Select(_ => CallAsync("events", "text/plain")));
+        Array.ForEach(leaving, stream => stream.Dispose());
+
+        Assert.Equal(10 * (Prefix + "tick".Length), (await ticks.Content.ReadAsByteArrayAsync(Cancel)).Length);
+    }
+
+    /// <summary>Node.js rejects calls as soon as it has one such response to send. Pico learns of that a round trip later.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task Posts_WithinOneRoundTrip_WhoseLargeResponsesNobodyReads_AreAllAnsweredByNode()
+    {
+        await StartAsync("Node.js", isRelayed: false, new(TimeSpan.FromMilliseconds(80), BitsPerSecond: 1_000_000_000));
+        await OrderAsync();
+
+        var downloads = await Task.WhenAll(Enumerable.Range(0, 4).Select(CallInTurnAsync));
+        await OrderAsync();
+
+        foreach (var download in downloads)
+            Assert.Equal(DownloadLength, await DownloadAsync(download, hurry: new(canceled: true)));
+
+        async Task<HttpResponseMessage> CallInTurnAsync(int turn)
+        {
+            await Task.Delay(turn * TimeSpan.FromMilliseconds(20), TimeProvider.System, Cancel);
+            return await CallAsync("download", "text/plain");
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -100,13 +134,14 @@ public sealed class SharedConnectionTests : IAsyncDisposable
         return length;
     }
 
-    private async Task StartAsync(string server, bool isRelayed)
+    private async Task StartAsync(string server, bool isRelayed, DelayedPath? line = null)
     {
         var address = await new ShopService(_parts, _folder).StartAsync(server);
         IReadOnlyList<ServerProcess> servers = isRelayed
             ? _parts.Add(await ClusterProcesses.StartAsync()).Nodes
             : [_parts.Add(await ServerProcess.StartAsync())];
-        _agent = _parts.Add(await AgentProcess.StartAsync(servers[0].Upstream, $"shop/{address}", "--connections", "1"));
+        var upstream = line is null ? servers[0].Upstream : _parts.Add(new TcpRelay(servers[0].Upstream.Port) { Path = line }).Url;
+        _agent = _parts.Add(await AgentProcess.StartAsync(upstream, $"shop/{address}", "--connections", "1"));
         await ServerProcess.WaitUntilKnownAsync(servers, "shop");
         _proxy = servers[^1].Proxy;
     }
@@ -125,11 +160,16 @@ public sealed class SharedConnectionTests : IAsyncDisposable
         Assert.Equal($"{++_orders} reader|writer", Encoding.ASCII.GetString(response.Succeeded().Body.AsSpan(Prefix)));
     }
 
-    /// <summary>Begins a call from a client with a connection of its own.</summary>
-    private async Task<HttpResponseMessage> CallAsync(string method, string type = "application/grpc")
+    private HttpClient AddClient()
     {
-        var client = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        _clients.Add(client);
+        _clients.Add(new(new SocketsHttpHandler { UseProxy = false }));
+        return _clients[^1];
+    }
+
+    /// <summary>Begins a call from <paramref name="client"/>, or from one with a connection of its own.</summary>
+    private async Task<HttpResponseMessage> CallAsync(string method, string type = "application/grpc", HttpClient? client = null)
+    {
+        client ??= AddClient();
         using var request = new HttpRequestMessage(HttpMethod.Post, $"{_proxy}shop/{method}")
         {
             Headers = { { "x-pico-endpoint", "shop" }, { "te", "trailers" } },

@@ -4,7 +4,8 @@ namespace Pico.Server.Proxy.General.H2c;
 /// Decides which of an upstream's HTTP/2 connections a new call takes. It has no clock and no lock.
 /// A service has one window, and one limit of abandoned calls, for all calls of a connection. A connection is clogged while some calls use these up.
 /// Node.js also has one limit of unsent responses, beyond which it rejects new calls. So they avoid a connection with a backlog.
-/// Tomcat runs only some of a connection's requests at once, and lets the others wait. So they also avoid a crowded connection.
+/// A web server takes a connection for one client. Tomcat runs only 20 of its requests at once, and closes it if a few are cancelled.
+/// So new calls also avoid a crowded connection: one with another client's request, or with many.
 /// </summary>
 internal static class ClogRules
 {
@@ -17,10 +18,10 @@ internal static class ClogRules
     /// <summary>What a backlog adds to a load. It is more than all else can.</summary>
     public const int Backlog = 1 << 30;
 
-    /// <summary>So many running requests crowd a connection. Tomcat runs 20, and several threads may choose the same connection at once.</summary>
+    /// <summary>So many running requests crowd a connection. Tomcat runs 20, and may still be working on some that were cancelled.</summary>
     public const int MaxRequests = 16;
 
-    /// <summary>What every <see cref="MaxRequests"/> add to a load. It is more than clogging does.</summary>
+    /// <summary>What another client's requests, and every <see cref="MaxRequests"/>, add to a load. It is more than clogging does.</summary>
     public const int Crowded = 1 << 20;
 
     /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
@@ -50,7 +51,11 @@ internal static class ClogRules
         (stalledBodies * Clogged) + cancelledCalls + (endedStreams * Clogged / MaxEndedStreams);
 
     /// <summary>What the running <paramref name="requests"/> of a connection add to its load.</summary>
-    public static int Crowding(int requests) => Math.Min(requests / MaxRequests, Backlog / Crowded / 2) * Crowded;
+    public static int Crowding(int requests, bool areOfAnotherClient)
+    {
+        var steps = (requests / MaxRequests) + (areOfAnotherClient ? 1 : 0);
+        return Math.Min(steps, Backlog / Crowded / 2) * Crowded;
+    }
 
     /// <summary>Returns the index of the first connection that is not clogged, or else of the least clogged.</summary>
     public static int Choose(ReadOnlySpan<int> loads)

@@ -20,6 +20,7 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
 
     private readonly H2cLane?[] _lanes = new H2cLane?[UpgradeLane + 1];
     private readonly Lock _creating = new();
+    private readonly Lock _choosing = new();
     private int _users = 1; // the upstream, until it is withdrawn
     private bool _isRetired;
     private long _usedAt = time.GetTimestamp();
@@ -33,17 +34,36 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
     /// <summary>How long a call waits for a further connection, before it takes the first.</summary>
     public TimeSpan WaitForFurther => _lanes[0]?.MayReject == true ? Patience + WaitBeforeRejection : Patience;
 
-    /// <summary>Returns the lane for a new request. Use it only after entering this client.</summary>
-    public H2cLane ChooseLane(bool isUpgrade)
+    /// <summary>Chooses a lane, and counts the call in there. The caller ends it.</summary>
+    public H2cLane BeginCall(LaneCall call)
     {
-        if (isUpgrade)
+        if (!call.OccupiesLane)
+            return ChooseLane(call);
+        // Otherwise the requests of a burst would all find the same lane free.
+        lock (_choosing)
+        {
+            var lane = ChooseLane(call);
+            lane.Begin(call);
+            return lane;
+        }
+    }
+
+    /// <summary>Returns the lane for a new request. Use it only after entering this client.</summary>
+    public H2cLane ChooseLane(LaneCall call)
+    {
+        if (call.IsUpgrade)
             return GetLane(UpgradeLane);
-        if (MeasureLoad(0) < ClogRules.Clogged || further.IsPaused)
+        if (MeasureLoad(0, call) < ClogRules.Clogged || further.IsPaused)
             return GetLane(0);
 
         Span<int> loads = stackalloc int[ClogRules.MaxLanes];
         for (var index = 0; index < loads.Length; index++)
-            loads[index] = MeasureLoad(index);
+        {
+            loads[index] = MeasureLoad(index, call);
+            if (loads[index] < ClogRules.Clogged)
+                break; // no later one would be chosen
+        }
+
         return GetLane(ClogRules.Choose(loads));
     }
 
@@ -89,7 +109,7 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
             Exit(wasAnswered: false);
     }
 
-    private int MeasureLoad(int index) => _lanes[index]?.MeasureLoad() ?? 0;
+    private int MeasureLoad(int index, LaneCall call) => _lanes[index]?.MeasureLoad(call) ?? 0;
 
     private H2cLane GetLane(int index)
     {

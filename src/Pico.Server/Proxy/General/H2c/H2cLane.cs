@@ -9,6 +9,7 @@ namespace Pico.Server.Proxy.General.H2c;
 internal sealed class H2cLane
 {
     private int _requests;
+    private volatile string? _client; // of the first of these
 
     /// <summary>Creates a lane with the handler that <paramref name="createHandler"/> returns for it.</summary>
     public H2cLane(Func<H2cLane, HttpMessageHandler> createHandler) => Invoker = new(new RequestBodyHandler(createHandler(this)));
@@ -22,17 +23,28 @@ internal sealed class H2cLane
     /// <summary>The load of its newest connection; null before the first.</summary>
     public ConnectionLoad? Load { get; set; }
 
-    /// <summary>True if the service may reject a new call for the sake of others, or let it wait until they end.</summary>
-    public bool MayReject => Connections.HasBacklog || Load?.HasRejected == true || Crowding > 0;
+    /// <summary>True if the service may fail a new call for the sake of others, or let it wait until they end.</summary>
+    public bool MayReject => Connections.HasBacklog || Load?.HasRejected == true || Volatile.Read(ref _requests) > 0;
 
-    private int Crowding => ClogRules.Crowding(Volatile.Read(ref _requests));
+    /// <summary>Counts a call in. Paired with <see cref="End"/>.</summary>
+    public void Begin(LaneCall call)
+    {
+        if (call.OccupiesLane && Interlocked.Increment(ref _requests) == 1)
+            _client = call.Client;
+    }
 
-    /// <summary>Counts a request that may hold one of the service's threads. Paired with <see cref="EndRequest"/>.</summary>
-    public void BeginRequest() => Interlocked.Increment(ref _requests);
+    /// <summary>Counts a call out.</summary>
+    public void End(LaneCall call)
+    {
+        if (call.OccupiesLane)
+            Interlocked.Decrement(ref _requests);
+    }
 
-    /// <summary>That request has ended.</summary>
-    public void EndRequest() => Interlocked.Decrement(ref _requests);
-
-    /// <summary>Returns the load that a new call would meet.</summary>
-    public int MeasureLoad() => Crowding + (Load?.Measure(Connections.HasBacklog) ?? 0);
+    /// <summary>Returns the load that a new <paramref name="call"/> would meet.</summary>
+    public int MeasureLoad(LaneCall call)
+    {
+        var requests = Volatile.Read(ref _requests);
+        var crowding = ClogRules.Crowding(requests, areOfAnotherClient: requests > 0 && _client != call.Client);
+        return crowding + (Load?.Measure(Connections.HasBacklog) ?? 0);
+    }
 }

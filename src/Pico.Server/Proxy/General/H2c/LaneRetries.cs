@@ -5,7 +5,8 @@ namespace Pico.Server.Proxy.General.H2c;
 /// <summary>Decides whether a request that has failed tries another lane of the same upstream.</summary>
 /// <param name="client">The upstream's client, which the request has entered.</param>
 /// <param name="request">The request.</param>
-internal struct LaneRetries(H2cClient client, KestrelRequest request)
+/// <param name="call">What chooses its lanes.</param>
+internal struct LaneRetries(H2cClient client, KestrelRequest request, LaneCall call)
 {
     /// <summary>At a full agent, an unsent request may go to a further connection, and back to the first if that has just expired.</summary>
     private const int MaxFallbacks = 2;
@@ -33,7 +34,7 @@ internal struct LaneRetries(H2cClient client, KestrelRequest request)
         var mayBeForOthers = ++_rejections == 1 || lane.Connections.HasOpenCalls;
         if (!mayBeForOthers || _rejections >= ClogRules.MaxLanes)
             return null;
-        var other = client.ChooseLane(isUpgrade: request.Upgrade is not null);
-        return other != lane && other.MeasureLoad() < ClogRules.Clogged ? other : null;
+        var other = client.ChooseLane(call);
+        return other != lane && other.MeasureLoad(call) < ClogRules.Clogged ? other : null;
     }
 }

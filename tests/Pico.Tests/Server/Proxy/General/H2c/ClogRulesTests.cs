@@ -36,17 +36,18 @@ public sealed class ClogRulesTests
     }
 
     [Theory]
-    [InlineData(1, 1)]
-    [InlineData(16, 1)]
-    [InlineData(17, 2)]
-    [InlineData(200, 13)]
-    [InlineData(10_000, ClogRules.MaxLanes)]
-    public void Requests_ThatRunAtOnce_FillOneConnectionAfterTheOther_AndThenAllEvenly(int count, int connections)
+    [InlineData(16, true, 1)]
+    [InlineData(17, true, 2)]
+    [InlineData(200, true, 13)]
+    [InlineData(10_000, true, ClogRules.MaxLanes)]
+    [InlineData(17, false, 17)]
+    [InlineData(10_000, false, ClogRules.MaxLanes)]
+    public void Requests_ThatRunAtOnce_FillOneConnectionAfterTheOther_AndThenAllEvenly(int count, bool areOfOneClient, int connections)
     {
         var requests = new int[ClogRules.MaxLanes];
 
         for (var request = 0; request < count; request++)
-            requests[ClogRules.Choose(Array.ConvertAll(requests, ClogRules.Crowding))]++;
+            requests[ClogRules.Choose(Array.ConvertAll(requests, running => ClogRules.Crowding(running, running > 0 && !areOfOneClient)))]++;
 
         Assert.Equal(connections, requests.Count(running => running > 0));
         Assert.InRange(requests.Max(), 1, (count / ClogRules.MaxLanes) + ClogRules.MaxRequests);

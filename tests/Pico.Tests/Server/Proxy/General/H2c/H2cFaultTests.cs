@@ -284,7 +284,14 @@ public sealed class H2cFaultTests
             }));
             using var client = server.CreateClient("rpc", HttpVersion.Version20);
             using var large = server.CreateClient("rpc", HttpVersion.Version11);
-            using var longer = await client.GetAsync("/", HttpCompletionOption.ResponseHeadersRead, Cancel);
+            // Another client's request joins only an RPC's connection.
+            using var rpc = new HttpRequestMessage(HttpMethod.Post, "/")
+            {
+                Content = new ByteArrayContent([]) { Headers = { ContentType = new("application/connect+json") } },
+                Version = client.DefaultRequestVersion,
+                VersionPolicy = client.DefaultVersionPolicy,
+            };
+            using var longer = await client.SendAsync(rpc, HttpCompletionOption.ResponseHeadersRead, Cancel);
 
             // HttpClient itself takes no more than 64 KiB.
             using var response = await large.GetAsync("/", Cancel);
