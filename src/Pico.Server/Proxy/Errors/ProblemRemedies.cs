@@ -26,7 +26,7 @@ internal static class ProblemRemedies
         ProxyError.Unauthorized => (
             "The port or the endpoint's [`access`](endpoints.md#access-control) requires a token. The token is missing or revoked, "
             + "or has the wrong signing key, issuer or audience. "
-            + "ServiceAccount tokens work only with forwarders and the SOCKS5 and HTTP proxy, and need the audience in `proxy.client-audience`.",
+            + "ServiceAccount tokens work only with forwarders and the HTTP proxy, and need the audience in `proxy.client-audience`.",
             "Read `detail` in the response, or run [`pico token inspect`](tokens.md#jwt-authentication). "
             + "To allow anonymous requests, such as webhooks, add the endpoint to [`proxy.open-endpoints`](publish.md#2-publish-the-proxy-port)."),
         ProxyError.TokenExpired => (
