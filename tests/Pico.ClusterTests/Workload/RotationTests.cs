@@ -87,7 +87,7 @@ public sealed class RotationTests(StoreScene scene) : IClassFixture<StoreScene>
         var cluster = await UntilClusterAsync("it warns", found => (string?)Conditions.Find(found, "Warning")?["reason"] == Refused);
         TestNamespace.Report("the refusal is reported", start);
         Assert.True(Conditions.IsTrue(cluster, "Ready"), $"{cluster}");
-        Assert.Matches($"(?s)edge +connected.*{newKey[..16]}.*rotation.md#signing-keys", await Clusters.RunAsync("pico status clusters"));
+        Assert.Matches($"(?s)edge +connected.*{newKey[..16]}.*revoke-and-rotate.md#signing-keys", await Clusters.RunAsync("pico status clusters"));
         await Servers.UntilAsync("it has an Event", Home, RefusalEvents, Patience, found => found.Any(one => (string?)one["type"] == "Warning"));
 
         await CopyKeysAsync(expected: 2);
