@@ -30,16 +30,13 @@ public sealed class BusyServerTests : IAsyncDisposable
         for (var visitor = 0; visitor < 2 * VisitorsThatFit; visitor++)
             await VisitAsync();
 
-        var posting = Parallel.ForAsync(0, Posts, new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = Cancel }, PostAsync);
+        // For two seconds, a visitor counts as active. On a fast machine, all of them would still be that young.
         var leaving = first.ReadToEndAsync();
-        while (!posting.IsCompleted || !leaving.IsCompleted)
-        {
-            await VisitAsync();
-            await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System, Cancel);
-        }
-
-        await posting;
+        await VisitUntilAsync(leaving);
         Assert.Equal("", await leaving);
+
+        await VisitUntilAsync(Parallel.ForAsync(0, Posts, new ParallelOptions { MaxDegreeOfParallelism = 8, CancellationToken = Cancel }, PostAsync));
+
         Assert.Equal((Posts, 1), (_runs.Count, _runs.Values.Max()));
 
         async ValueTask PostAsync(int number, CancellationToken cancellationToken)
@@ -123,6 +120,17 @@ public sealed class BusyServerTests : IAsyncDisposable
         var client = _parts.Add(await RawConnection.ConnectAsync(_server.Proxy));
         await client.SendAsync("PUT / HTTP/1.1\r\nHost: localhost\r\nx-pico-endpoint: web\r\nContent-Length: 1\r\nExpect: 100-continue\r\n\r\n");
         return await client.ReadHeadAsync();
+    }
+
+    private async Task VisitUntilAsync(Task task)
+    {
+        while (!task.IsCompleted)
+        {
+            await VisitAsync();
+            await Task.Delay(TimeSpan.FromMilliseconds(5), TimeProvider.System, Cancel);
+        }
+
+        await task;
     }
 
     private async Task<RawConnection> VisitAsync()
