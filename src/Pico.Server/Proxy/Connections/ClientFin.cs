@@ -81,11 +81,14 @@ internal sealed class ClientFin(TimeProvider time, Func<ArrivedInput?> readInput
         }
     }
 
-    /// <summary>The request is unsent again, because it is about to be repeated.</summary>
+    /// <summary>The request is unsent again, because it is about to be repeated. If it was never sent, its times stay as they were measured.</summary>
     public void BeginRepetition()
     {
         lock (_lock)
-            AwaitStream();
+        {
+            if (!_isUnsent)
+                AwaitStream();
+        }
     }
 
     /// <summary>Call this before the request's first byte is written. False if its client has left, so that it must not be.</summary>
