@@ -32,7 +32,7 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
     public TimeSpan Patience => _lanes[0]?.Load?.Patience ?? ClogRules.Patience(TimeSpan.Zero);
 
     /// <summary>How long a call waits for a further connection, before it takes the first.</summary>
-    public TimeSpan WaitForFurther => _lanes[0]?.MayReject == true ? Patience + WaitBeforeRejection : Patience;
+    public TimeSpan WaitForFurther => _lanes[0]?.MayFailOrStarve == true ? Patience + WaitBeforeRejection : Patience;
 
     /// <summary>Chooses a lane, and counts the call in there. The caller ends it.</summary>
     public H2cLane BeginCall(LaneCall call)
@@ -53,13 +53,13 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
     {
         if (call.IsUpgrade)
             return GetLane(UpgradeLane);
-        if (MeasureLoad(0, call) < ClogRules.Clogged || further.IsPaused)
+        if (further.IsPaused)
             return GetLane(0);
 
         Span<int> loads = stackalloc int[ClogRules.MaxLanes];
         for (var index = 0; index < loads.Length; index++)
         {
-            loads[index] = MeasureLoad(index, call);
+            loads[index] = _lanes[index]?.MeasureLoad(call) ?? 0;
             if (loads[index] < ClogRules.Clogged)
                 break; // no later one would be chosen
         }
@@ -108,8 +108,6 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
         if (!Interlocked.Exchange(ref _isRetired, true))
             Exit(wasAnswered: false);
     }
-
-    private int MeasureLoad(int index, LaneCall call) => _lanes[index]?.MeasureLoad(call) ?? 0;
 
     private H2cLane GetLane(int index)
     {

@@ -24,7 +24,7 @@ internal sealed class H2cLane
     public ConnectionLoad? Load { get; set; }
 
     /// <summary>True if the service may fail a new call for the sake of others, or let it wait until they end.</summary>
-    public bool MayReject => Connections.HasBacklog || Load?.HasRejected == true || Volatile.Read(ref _requests) > 0;
+    public bool MayFailOrStarve => Connections.HasBacklog || Load?.HasRejected == true || Volatile.Read(ref _requests) > 0;
 
     /// <summary>Counts a call in. Paired with <see cref="End"/>.</summary>
     public void Begin(LaneCall call)
