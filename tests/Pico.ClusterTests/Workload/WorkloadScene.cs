@@ -81,7 +81,7 @@ public sealed class WorkloadScene : IAsyncDisposable
     internal Terminal Terminal => _terminal!;
 
     /// <summary>The commands under a heading of the guide, or of another page, including its subsections.</summary>
-    internal static DocumentedCommand[] CommandsOf(string heading, string page = Guide) => [.. DocumentedCommand.Of($"{page}#{ManualPage.AnchorOf(heading)}")];
+    internal static DocumentedCommand[] CommandsOf(string heading, string page = Guide) => [.. DocumentedCommand.Of($"{page}#{MarkdownAnchor.Of(heading)}")];
 
     /// <summary>The addresses of a cluster's nodes.</summary>
     internal static async Task<string[]> ListNodeAddressesAsync(Kubectl kubectl) =>

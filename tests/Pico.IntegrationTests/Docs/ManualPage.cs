@@ -1,15 +1,10 @@
-using System.Text.RegularExpressions;
-
 namespace Pico.IntegrationTests.Docs;
 
 /// <summary>Reads a page of the manual, or one section of it, by an address such as <c>docs/publish.md#create-a-test-token</c>.</summary>
-internal static partial class ManualPage
+internal static class ManualPage
 {
     /// <summary>The file that an address names, from the repository's root.</summary>
     public static string FileOf(string address) => address.Split('#')[0];
-
-    /// <summary>The anchor of a heading's line.</summary>
-    public static string AnchorOf(string heading) => Punctuation().Replace(heading, "").Trim().Replace(' ', '-').ToLowerInvariant();
 
     /// <summary>The page's lines. Those outside the section and its subsections are blank, so that the others keep their numbers.</summary>
     public static string[] Read(string address)
@@ -18,7 +13,7 @@ internal static partial class ManualPage
         if (address.Split('#') is not [_, var anchor])
             return lines;
 
-        var start = Array.FindIndex(lines, line => LevelOf(line) is not null && AnchorOf(line) == anchor);
+        var start = Array.FindIndex(lines, line => LevelOf(line) is not null && MarkdownAnchor.Of(line) == anchor);
         Assert.True(start >= 0, $"There is no heading for {address}.");
         var next = Array.FindIndex(lines, start + 1, line => LevelOf(line) <= LevelOf(lines[start]));
         return [.. Enumerable.Repeat("", start), .. next < 0 ? lines[start..] : lines[start..next]];
@@ -26,7 +21,4 @@ internal static partial class ManualPage
 
     // A line with a single # is the page's title, or a comment in a block of code.
     private static int? LevelOf(string line) => line.StartsWith("##", StringComparison.Ordinal) ? line.TakeWhile(c => c == '#').Count() : null;
-
-    [GeneratedRegex(@"[^\w -]")]
-    private static partial Regex Punctuation();
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Pico.Tests.Codebase;
@@ -106,23 +105,14 @@ public sealed partial class DocsTests
         Assert.True(parts.Length == 1 || Anchors(page).Contains(parts[1]), $"docs/{parts[0]} has no heading for {address}.");
     }
 
-    // As GitHub makes them: small letters, no punctuation, hyphens for blanks, a number at repeated ones.
+    // GitHub numbers the anchors of repeated headings.
     private static HashSet<string> Anchors(string page)
     {
         var anchors = new HashSet<string>(StringComparer.Ordinal);
         foreach (Match heading in Heading().Matches(WithoutBlocks(File.ReadAllText(page))))
         {
-            var text = Link().Replace(heading.Groups["text"].Value, "${text}");
-            var anchor = new StringBuilder();
-            foreach (var c in text.Trim().ToLowerInvariant())
-            {
-                if (char.IsLetterOrDigit(c) || c is '-' or '_')
-                    anchor.Append(c);
-                else if (c == ' ')
-                    anchor.Append('-');
-            }
-
-            var unique = anchor.ToString();
+            var anchor = MarkdownAnchor.Of(Link().Replace(heading.Groups["text"].Value, "${text}"));
+            var unique = anchor;
             for (var number = 1; !anchors.Add(unique); number++)
                 unique = $"{anchor}-{number}";
         }
