@@ -79,13 +79,15 @@ public sealed class SharedConnectionTests : IAsyncDisposable
     }
 
     /// <summary>Tomcat closes a connection on which a few requests are cancelled.</summary>
-    [Fact(Timeout = 300_000)]
-    public async Task Clients_ThatLeaveTomcat_CutNoOtherClient()
+    [Theory(Timeout = 300_000)]
+    [InlineData(14)]
+    [InlineData(40)]
+    public async Task Clients_ThatLeaveTomcat_CutNoOtherClient(int count)
     {
         await StartAsync("Tomcat", isRelayed: false);
         using var ticks = await CallAsync("ticks", "text/plain");
 
-        var leaving = await Task.WhenAll(Enumerable.Range(0, 14).Select(_ => CallAsync("events", "text/plain")));
+        var leaving = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => CallAsync("events", "text/plain")));
         Array.ForEach(leaving, stream => stream.Dispose());
 
         Assert.Equal(10 * (Prefix + "tick".Length), (await ticks.Content.ReadAsByteArrayAsync(Cancel)).Length);
@@ -109,6 +111,26 @@ public sealed class SharedConnectionTests : IAsyncDisposable
             await Task.Delay(turn * TimeSpan.FromMilliseconds(20), TimeProvider.System, Cancel);
             return await CallAsync("download", "text/plain");
         }
+    }
+
+    /// <summary>An agent of 32 MiB has room for 64 connections with TLS.</summary>
+    [Fact(Timeout = 300_000)]
+    public async Task ManyClients_OfOneService_LeaveRoomAtASmallAgentForAnother()
+    {
+        var address = await new ShopService(_parts, _folder).StartAsync("Node.js with TLS");
+        var server = _parts.Add(await ServerProcess.StartAsync());
+        var small = new Surroundings { Environment = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "1800000" } };
+        _agent = _parts.Add(AgentProcess.Launch(server.Upstream, $"shop/{address},office/{address}", small));
+        await ServerProcess.WaitUntilKnownAsync([server], "shop");
+        await ServerProcess.WaitUntilKnownAsync([server], "office");
+        _proxy = server.Proxy;
+
+        var streams = new List<HttpResponseMessage>();
+        while (streams.Count < 100)
+            streams.Add(await CallAsync("ticks", "text/plain"));
+
+        await OrderAsync("office");
+        streams.ForEach(stream => stream.Dispose());
     }
 
     public async ValueTask DisposeAsync()
@@ -147,12 +169,12 @@ public sealed class SharedConnectionTests : IAsyncDisposable
     }
 
     /// <summary>Sends a small POST with repeated metadata. The service counts these, and returns the values that it got.</summary>
-    private async Task OrderAsync()
+    private async Task OrderAsync(string endpoint = "shop")
     {
         // .NET's client would join the values.
         var response = await Curl.RunAsync(
             [
-                "--http2-prior-knowledge", "-H", "x-pico-endpoint: shop", "-H", "content-type: application/grpc", "-H", "te: trailers",
+                "--http2-prior-knowledge", "-H", $"x-pico-endpoint: {endpoint}", "-H", "content-type: application/grpc", "-H", "te: trailers",
                 "-H", "role: reader", "-H", "role: writer", "--data-binary", "@-", $"{_proxy}shop/order",
             ],
             input => input.WriteAsync(new byte[Prefix]).AsTask());

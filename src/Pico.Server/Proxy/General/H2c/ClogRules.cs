@@ -5,11 +5,14 @@ namespace Pico.Server.Proxy.General.H2c;
 /// A service has one window, and one limit of abandoned calls, for all calls of a connection. A connection is clogged while some calls use these up.
 /// Node.js also has one limit of unsent responses, beyond which it rejects new calls. So they avoid a connection with a backlog.
 /// A web server takes a connection for one client. Tomcat runs only 20 of its requests at once, and closes it if a few are cancelled.
-/// So new calls also avoid a crowded connection: one with another client's request, or with many.
+/// So new calls avoid a connection that is crowded by many requests. They also prefer one without another client's request.
 /// </summary>
 internal static class ClogRules
 {
-    /// <summary>How many connections an upstream offers to new calls, apart from those that are crowded or have a backlog.</summary>
+    /// <summary>
+    /// How many connections an upstream offers to new calls, apart from those that are crowded or have a backlog. Further clients share these.
+    /// One for each client would fill a small agent, and lose the batching of frames.
+    /// </summary>
     public const int MaxConnections = 7;
 
     /// <summary>How many it offers in all. Each slow reader can leave a connection with a backlog, until that is renewed.</summary>
@@ -21,7 +24,7 @@ internal static class ClogRules
     /// <summary>So many running requests crowd a connection. Tomcat runs 20, and may still be working on some that were cancelled.</summary>
     public const int MaxRequests = 16;
 
-    /// <summary>What another client's requests, and every <see cref="MaxRequests"/>, add to a load. It is more than clogging does.</summary>
+    /// <summary>What every <see cref="MaxRequests"/> add to a connection's weight. It is more than clogging does.</summary>
     public const int Crowded = 1 << 20;
 
     /// <summary>The load of a clogged connection. Kestrel ends a connection that has 100 abandoned calls beside 100 running ones.</summary>
@@ -50,25 +53,30 @@ internal static class ClogRules
     public static int Load(int stalledBodies, int cancelledCalls, int endedStreams) =>
         (stalledBodies * Clogged) + cancelledCalls + (endedStreams * Clogged / MaxEndedStreams);
 
-    /// <summary>What the running <paramref name="requests"/> of a connection add to its load.</summary>
-    public static int Crowding(int requests, bool areOfAnotherClient)
+    /// <summary>Returns what speaks against a connection. That is 0 if nothing does, and less than <see cref="Clogged"/> if it is only shared.</summary>
+    /// <param name="load">Its <see cref="Load"/>.</param>
+    /// <param name="requests">How many requests run on it.</param>
+    /// <param name="areOfAnotherClient">True if the new call would share it.</param>
+    public static int Weigh(int load, int requests, bool areOfAnotherClient)
     {
-        var steps = (requests / MaxRequests) + (areOfAnotherClient ? 1 : 0);
-        return Math.Min(steps, Backlog / Crowded / 2) * Crowded;
+        var clogging = load < Clogged ? 0 : load;
+        var sharing = areOfAnotherClient ? requests % MaxRequests : 0;
+        var crowding = Math.Min(requests / MaxRequests, Backlog / Crowded / 2) * Crowded;
+        return clogging + sharing + crowding;
     }
 
-    /// <summary>Returns the index of the first connection that is not clogged, or else of the least clogged.</summary>
-    public static int Choose(ReadOnlySpan<int> loads)
+    /// <summary>Returns the index of the first connection that weighs nothing, or else of the lightest that is offered.</summary>
+    public static int Choose(ReadOnlySpan<int> weights)
     {
         var best = 0;
         var offered = 0;
-        for (var next = 0; next < loads.Length && offered < MaxConnections; next++)
+        for (var next = 0; next < weights.Length && offered < MaxConnections; next++)
         {
-            if (loads[next] < Clogged)
+            if (weights[next] == 0)
                 return next;
-            if (loads[next] < loads[best])
+            if (weights[next] < weights[best])
                 best = next;
-            if (loads[next] < Crowded)
+            if (weights[next] < Crowded)
                 offered++;
         }
 

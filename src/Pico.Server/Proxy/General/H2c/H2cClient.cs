@@ -56,15 +56,15 @@ internal sealed class H2cClient(Func<H2cClient, int, H2cLane> createLane, Furthe
         if (further.IsPaused)
             return GetLane(0);
 
-        Span<int> loads = stackalloc int[ClogRules.MaxLanes];
-        for (var index = 0; index < loads.Length; index++)
+        Span<int> weights = stackalloc int[ClogRules.MaxLanes];
+        for (var index = 0; index < weights.Length; index++)
         {
-            loads[index] = _lanes[index]?.MeasureLoad(call) ?? 0;
-            if (loads[index] < ClogRules.Clogged)
+            weights[index] = _lanes[index]?.Weigh(call) ?? 0;
+            if (weights[index] == 0)
                 break; // no later one would be chosen
         }
 
-        return GetLane(ClogRules.Choose(loads));
+        return GetLane(ClogRules.Choose(weights));
     }
 
     /// <summary>Returns another lane for a request whose <paramref name="lane"/> could not open a connection, if one may help.</summary>

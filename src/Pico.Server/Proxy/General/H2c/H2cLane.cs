@@ -40,11 +40,7 @@ internal sealed class H2cLane
             Interlocked.Decrement(ref _requests);
     }
 
-    /// <summary>Returns the load that a new <paramref name="call"/> would meet.</summary>
-    public int MeasureLoad(LaneCall call)
-    {
-        var requests = Volatile.Read(ref _requests);
-        var crowding = ClogRules.Crowding(requests, areOfAnotherClient: requests > 0 && _client != call.Client);
-        return crowding + (Load?.Measure(Connections.HasBacklog) ?? 0);
-    }
+    /// <summary>Returns its weight for a new <paramref name="call"/>. See <see cref="ClogRules.Weigh"/>.</summary>
+    public int Weigh(LaneCall call) =>
+        ClogRules.Weigh(Load?.Measure(Connections.HasBacklog) ?? 0, Volatile.Read(ref _requests), areOfAnotherClient: _client != call.Client);
 }

@@ -35,6 +35,6 @@ internal struct LaneRetries(H2cClient client, KestrelRequest request, LaneCall c
         if (!mayBeForOthers || _rejections >= ClogRules.MaxLanes)
             return null;
         var other = client.ChooseLane(call);
-        return other != lane && other.MeasureLoad(call) < ClogRules.Clogged ? other : null;
+        return other != lane && other.Weigh(call) < ClogRules.Clogged ? other : null;
     }
 }

@@ -19,7 +19,12 @@ public sealed class ClogRulesTests
     [InlineData(2, new[] { 50, 60, 0 })]
     [InlineData(1, new[] { 70, 50, 60 })]
     [InlineData(0, new[] { 50, 50, 50 })]
-    public void Call_TakesTheFirstThatIsNotClogged_OrElseTheLeastClogged(int expected, int[] loads) => Assert.Equal(expected, ClogRules.Choose(loads));
+    public void Call_TakesTheFirstThatIsNotClogged_OrElseTheLeastClogged(int expected, int[] loads) =>
+        Assert.Equal(expected, ClogRules.Choose(Array.ConvertAll(loads, load => ClogRules.Weigh(load, requests: 0, areOfAnotherClient: false))));
+
+    [Fact]
+    public void SharedConnection_WeighsLessThanACloggedOne() =>
+        Assert.InRange(ClogRules.Weigh(ClogRules.Clogged - 1, ClogRules.MaxRequests - 1, areOfAnotherClient: true), 1, ClogRules.Clogged - 1);
 
     [Theory]
     [InlineData(20, 0, 20)]
@@ -40,14 +45,16 @@ public sealed class ClogRulesTests
     [InlineData(17, true, 2)]
     [InlineData(200, true, 13)]
     [InlineData(10_000, true, ClogRules.MaxLanes)]
-    [InlineData(17, false, 17)]
+    [InlineData(6, false, 6)]
+    [InlineData(100, false, ClogRules.MaxConnections)]
+    [InlineData(200, false, 13)]
     [InlineData(10_000, false, ClogRules.MaxLanes)]
-    public void Requests_ThatRunAtOnce_FillOneConnectionAfterTheOther_AndThenAllEvenly(int count, bool areOfOneClient, int connections)
+    public void Requests_ThatRunAtOnce_TakeSevenConnectionsToKeepClientsApart_AndMoreOnlyWhenCrowded(int count, bool areOfOneClient, int connections)
     {
         var requests = new int[ClogRules.MaxLanes];
 
         for (var request = 0; request < count; request++)
-            requests[ClogRules.Choose(Array.ConvertAll(requests, running => ClogRules.Crowding(running, running > 0 && !areOfOneClient)))]++;
+            requests[ClogRules.Choose(Array.ConvertAll(requests, running => ClogRules.Weigh(load: 0, running, !areOfOneClient)))]++;
 
         Assert.Equal(connections, requests.Count(running => running > 0));
         Assert.InRange(requests.Max(), 1, (count / ClogRules.MaxLanes) + ClogRules.MaxRequests);
