@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Pico.Benchmarks.Processes;
 
@@ -94,30 +95,31 @@ internal sealed partial class HoldingsReader(SoakContext context, SoakNode node,
 
         var metrics = await node.ReadAsync("/metrics");
         await File.WriteAllTextAsync(Path.Combine(context.Logs, $"{node.Program.Name}.metrics"), metrics, context.Stopping);
-        CheckWindows(metrics);
-        CheckPlan(metrics);
+        // pico_endpoint_in_flight leaves out a session that has resumed before its agent's new route was known.
+        var clients = (int)JsonNode.Parse(await node.ReadAsync("/status/connections?limit=1"))!["matching"]!;
+        var streams = clients + (MetricsPage.Sum(metrics, "pico_streams") ?? 0);
+        CheckWindows(metrics, streams);
+        CheckPlan(metrics, streams);
         var live = FullCollection.ReadLiveBytes(metrics) ?? throw new BenchmarkException($"{node.Program.Name} has no metrics of its heap.");
         // Buffer pools keep the size of their highest peak, up to a limit. A leaked buffer is not among these.
         live -= MetricsPage.Sum(metrics, "pico_node_unused_buffer_bytes") ?? 0;
         // Any connections beyond the pool have leaked, and must count.
-        var connections = (int)Math.Min(WorkerPool.Size, MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
+        var connections = (int)Math.Min(WorkerPool.Size, clients + (MetricsPage.Sum(metrics, "pico_relays") ?? 0));
         return Read(node.Program, metrics) with { Memory = (live - (connections * ConnectionBytes)) / Mebibyte, Connections = connections };
     }
 
     /// <summary>At rest, a stream holds at most its first window. A forwarded connection has a second stream, in the sidecar's tunnel.</summary>
-    private void CheckWindows(string metrics)
+    private void CheckWindows(string metrics, double streams)
     {
         var held = MetricsPage.Sum(metrics, "pico_tunnel_window_held_bytes") ?? 0;
-        var streams = (MetricsPage.Sum(metrics, "pico_streams") ?? 0) + (MetricsPage.Sum(metrics, "pico_endpoint_in_flight") ?? 0);
         if (held > streams * FirstWindowShare)
             throw new BenchmarkException($"{node.Program.Name} holds {held} bytes of its pool of windows for {streams} idle streams.");
     }
 
     /// <summary>The plan's counters must be back at what the open connections, streams and tunnels account for. Each leak would take room for good.</summary>
-    private void CheckPlan(string metrics)
+    private void CheckPlan(string metrics, double streams)
     {
         var connections = Sum("pico_connections");
-        var streams = Sum("pico_endpoint_in_flight") + Sum("pico_streams"); // one that is relayed for another server is not in flight here
         Check("clients", (connections * ConnectionReservation) + (streams * RelayedReservation));
         Check("agents", (Sum("pico_tunnels") + OtherAgentConnections) * AgentReservation);
         Check("pools", 2 * streams * RelayedReservation); // up to half of a pool's capacity is spare
